@@ -708,6 +708,12 @@ static void *request_main(void *arg)
 	return NULL;
 }
 
+/* These let waiting I/O continue or fail. */
+static bool is_served_while_stopping(const char *verb)
+{
+	return !strcmp(verb, "status") || !strcmp(verb, "path") || !strcmp(verb, "access") || !strcmp(verb, "down");
+}
+
 void csvd_control(void *arg, struct cl_ctl_request req, const char *verb, const json_t *msg,
 		  uid_t uid, pid_t pid)
 {
@@ -722,6 +728,9 @@ void csvd_control(void *arg, struct cl_ctl_request req, const char *verb, const 
 		cl_ctl_reply_error(d->ctl, req, EINVAL, "unknown verb '%.40s'", verb);
 		return;
 	}
+	/* No error: clusterd learns of the exit when the connection closes, and asks the next csvd. */
+	if (d->stopping && !is_served_while_stopping(verb))
+		return;
 	r = calloc(1, sizeof(*r));
 	if (!r) {
 		cl_ctl_reply_error(d->ctl, req, ENOMEM, "out of memory");

@@ -14,6 +14,7 @@
 #include "csv/client/front.h"
 #include "csv/control.h"
 #include "csv/disk/disksock.h"
+#include "csv/lanes.h"
 #include "csv/lun/map.h"
 #include "csv/redirect.h"
 #include "csv/role.h"
@@ -28,6 +29,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/eventfd.h>
 #include <sys/file.h>
 #include <sys/prctl.h>
 #include <sys/random.h>
@@ -39,6 +41,7 @@
 #include "config.h"
 
 #define TICK_MS 2000
+#define STOP_POLL_MS 100
 #define MMAP_FROM_BYTES (256 << 10)
 #define DESCRIPTORS_MAX (1u << 20) /* the default of fs.nr_open */
 
@@ -125,6 +128,10 @@ static int start(struct csvd *d, const char **ret_what)
 	d->rpc_fd = d->disk_fd = -1;
 	pthread_mutex_init(&d->lock, NULL);
 	pthread_mutex_init(&d->configuring, NULL);
+	*ret_what = "eventfd";
+	d->stopped_fd = eventfd(0, EFD_CLOEXEC);
+	if (d->stopped_fd < 0)
+		return -errno;
 	*ret_what = "csv.sock";
 	rc = csv_disksock_start(d);
 	if (rc)
@@ -135,17 +142,41 @@ static int start(struct csvd *d, const char **ret_what)
 	return rc ? rc : cl_ctl_server_limits_raise(d->ctl);
 }
 
-static void stop(struct csvd *d)
+/* With the map held or its path failed, a release or an unmount would wait for the LUN. */
+static struct csv_vol *stop_blocker(struct csvd *d)
 {
+	struct csv_lanes lanes;
+
+	for (struct csv_vol *v = csvd_vol_next(d, NULL); v; v = csvd_vol_next(d, v))
+		if (!csv_lanes_look(v, &lanes) && (lanes.held || (lanes.failed && v->owner)))
+			return v;
+	return NULL;
+}
+
+/*
+ * Not in the main loop: only clusterd may resume a held map, and a map can be
+ * held at any point of the stop.  The wait keeps the other volumes in service meanwhile.
+ */
+static void *stop_main(void *arg)
+{
+	struct csvd *d = arg;
+	struct csv_vol *v = stop_blocker(d);
 	char error[CSVD_TEXT];
 
+	if (v)
+		cl_notice("volume %s: I/O is suspended; csvd exits when the I/O continues", v->name);
+	while (stop_blocker(d))
+		usleep(STOP_POLL_MS * 1000);
+	d->stopping = true;
 	/* Disks of VMs keep their devices: the next csvd takes them over. */
-	for (struct csv_vol *v = d->vols; v; v = v->next) {
+	for (v = csvd_vol_next(d, NULL); v; v = csvd_vol_next(d, v)) {
 		if (v->owner && csvd_release(v, v->state.term, error))
 			cl_error("%s", error);
 		csv_link_stop(v);
 		(void)csv_front_umount(v, true);
 	}
+	(void)eventfd_write(d->stopped_fd, 1);
+	return NULL;
 }
 
 /* Not in the main loop: a tick may wait for a LUN, and the loop must always answer clusterd. */
@@ -165,7 +196,8 @@ static void *tick_main(void *arg)
 
 static void loop(struct csvd *d)
 {
-	struct pollfd p[2];
+	struct pollfd p[3];
+	pthread_t stopper;
 	sigset_t set;
 
 	sigemptyset(&set);
@@ -173,11 +205,15 @@ static void loop(struct csvd *d)
 	sigaddset(&set, SIGINT);
 	p[0] = (struct pollfd){.fd = cl_ctl_server_fd(d->ctl), .events = POLLIN};
 	p[1] = (struct pollfd){.fd = signalfd(-1, &set, SFD_CLOEXEC), .events = POLLIN};
-	for (;;) {
-		if (poll(p, 2, -1) < 0 && errno != EINTR)
-			return;
-		if (p[1].revents & POLLIN)
-			return;
+	p[2] = (struct pollfd){.fd = d->stopped_fd, .events = POLLIN};
+	while (!p[2].revents) {
+		if (poll(p, CL_ARRAY_LEN(p), -1) < 0)
+			continue;
+		/* The signal stays pending, so a failure is tried again. */
+		if (p[1].revents && !pthread_create(&stopper, NULL, stop_main, d)) {
+			pthread_detach(stopper);
+			p[1].fd = -1;
+		}
 		if (p[0].revents)
 			cl_ctl_server_service(d->ctl);
 	}
@@ -264,6 +300,5 @@ int main(int argc, char **argv)
 	}
 	cl_notice("ready");
 	loop(&d);
-	stop(&d);
 	return 0;
 }

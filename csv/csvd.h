@@ -56,6 +56,8 @@ struct csvd {
 	struct cl_gate disk_knocks;   /* csv.sock: sessions without a HELLO, except root's */
 	atomic_uint seals_changed; /* a seal has got another disk since: sessions read theirs again */
 	struct cl_gate disk_sessions; /* csv.sock: all sessions, except root's */
+	atomic_bool stopping;	      /* the volumes are being released and unmounted */
+	int stopped_fd;		      /* an eventfd: that is done */
 };
 
 #endif

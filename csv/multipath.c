@@ -217,14 +217,8 @@ int csv_paths_use(struct csv_vol *v, const char *device, const char *fenced, cha
 	/* An older clusterd does not name the path that it has fenced. */
 	if (!rc && !fenced && v->lanes == 1 && strcmp(before.lane[0].path_name, device))
 		fenced = before.lane[0].path_name;
-	if (!rc && fenced && !before.all_held)
-		rc = -EBUSY;
-	for (unsigned i = 0; i < v->lanes && !rc; i++) {
-		if (before.lane[i].held && (fenced || !strcmp(before.lane[i].path_name, device)))
-			rc = csv_pathmap_use(v->name, i, device);
-		else
-			rc = csv_pathmap_resume(v->name, i);
-	}
+	if (!rc)
+		rc = csv_pathmap_continue(v->name, before.lane, v->lanes, device, fenced != NULL);
 	pthread_mutex_unlock(&v->map_lock);
 	if (rc) {
 		snprintf(error, CSVD_TEXT, "volume %s: path %.64s: %s", v->name, device,

@@ -13,6 +13,7 @@
 #include "clusterd/system/node_file.h"
 #include "clusterd/volumes/csvd.h"
 #include "common/cl_cleanup.h"
+#include "common/cl_log.h"
 
 #define CALL_MS	   30000
 #define OWN_MS	   120000
@@ -20,6 +21,8 @@
 #define FILE_MS	   3600000
 #define AWAY_MS	   60000 /* for a csvd that restarts, until it has its volumes again */
 #define AWAY_POLL_MS 500
+#define UNMOUNT_MS 2000
+#define UNMOUNT_POLL_MS 50
 #define CONFIGURE_TRIES	  100
 #define CONFIGURE_POLL_MS 200
 
@@ -106,7 +109,25 @@ void cd_effect_vol_own(struct cd_effect *fx)
 	cd_csvd_result(fx, "own", args, OWN_MS, 0);
 }
 
-/* A csvd that does not answer may still own the volume; one that does not run owns nothing. */
+/* No csvd owns the volume here.  A killed one's XFS may still have writes queued, which must not follow another node's mount. */
+static void unmount_confirm(struct cd_effect *fx)
+{
+	int rc = cd_csvd_mount_look(fx->volume);
+
+	for (int ms = 0; rc > 0 && ms < UNMOUNT_MS; ms += UNMOUNT_POLL_MS) {
+		poll(NULL, 0, UNMOUNT_POLL_MS);
+		rc = cd_csvd_mount_look(fx->volume);
+	}
+	if (rc == 0) {
+		cd_effect_done(fx);
+		return;
+	}
+	cl_warning("volume %s: cannot confirm the unmount: %s", fx->volume,
+		   rc > 0 ? "the file system is still mounted on this node" : strerror(-rc));
+	cd_effect_unknown(fx, "node %s: the file system may still be mounted", fx->self);
+}
+
+/* A csvd that does not answer may still own the volume. */
 void cd_effect_vol_release(struct cd_effect *fx)
 {
 	CL_CLEANUP_FREE char *error = NULL;
@@ -117,8 +138,10 @@ void cd_effect_vol_release(struct cd_effect *fx)
 		RELEASE_MS, &result, &error);
 
 	json_decref(result);
-	if (rc == 0 || rc == -ENOENT || (rc == -ENOTCONN && cd_csvd_look() == 0))
+	if (rc == 0)
 		cd_effect_done(fx);
+	else if (rc == -ENOENT || (rc == -ENOTCONN && cd_csvd_look() == 0))
+		unmount_confirm(fx);
 	else if (rc == -ENOTCONN)
 		cd_effect_unknown(fx, "node %s: %.120s", fx->self, error ? error : strerror(-rc));
 	else

@@ -32,6 +32,7 @@
 #define STATUS_MS    10000
 #define UNIT	     "holdfast-csvd.service"
 #define AGAIN_MS     2000
+#define PF_EXITING   0x4u /* linux/sched.h */
 #define OOM_SCORE    (-900) /* all VMs of the node hang on it */
 
 static pthread_mutex_t start_lock = PTHREAD_MUTEX_INITIALIZER;
@@ -135,6 +136,29 @@ int cd_csvd_look(void)
 	pid_t pid;
 
 	return lock_look(&pid);
+}
+
+bool cd_csvd_is_dying(void)
+{
+	CL_CLEANUP_CLOSE int fd = -1;
+	char path[32], text[1024] = "", *field, *rest;
+	unsigned long long flags = 0, pending = 0;
+	pid_t pid;
+
+	if (lock_look(&pid) <= 0 || pid <= 1)
+		return false;
+	snprintf(path, sizeof(path), "/proc/%d/stat", pid);
+	fd = open(path, O_RDONLY | O_CLOEXEC);
+	if (fd < 0 || read(fd, text, sizeof(text) - 1) <= 0 || !(rest = strrchr(text, ')')))
+		return false;
+	/* The fields are numbered as in proc_pid_stat(5). */
+	for (int n = 2; (field = strsep(&rest, " ")); n++) {
+		if (n == 9)
+			flags = strtoull(field, NULL, 10);
+		if (n == 31)
+			pending = strtoull(field, NULL, 10);
+	}
+	return (flags & PF_EXITING) || (pending & 1u << (SIGKILL - 1));
 }
 
 /* 1: the process has the file open, 0: it has not or is gone, -errno. */
@@ -335,6 +359,22 @@ void cd_csvd_space_text(const char *volume, uint64_t needed_bytes, char *out, si
 			 (unsigned long long)(free_bytes >> 20));
 	snprintf(out, cap_bytes, needed[0] || room[0] ? " (%s%s%s)" : "%s%s%s", needed,
 		 needed[0] && room[0] ? ", " : "", room);
+}
+
+int cd_csvd_mount_look(const char *volume)
+{
+	/* If the first map exists, XFS is on that one, and the map itself claims the second. */
+	static const char *const maps[] = { "mount", "data" };
+	char name[CSV_MAP_NAME_MAX];
+	int fd = -ENXIO;
+
+	for (unsigned i = 0; i < 2 && fd == -ENXIO; i++) {
+		snprintf(name, sizeof(name), "hf-%s-%s", volume, maps[i]);
+		fd = csv_map_open(name, O_RDONLY | O_EXCL | O_CLOEXEC);
+	}
+	if (fd >= 0)
+		close(fd);
+	return fd >= 0 || fd == -ENXIO ? 0 : fd == -EBUSY ? 1 : fd;
 }
 
 void cd_csvd_raw_device(const char *volume, char *out, size_t cap_bytes)

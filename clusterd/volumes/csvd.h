@@ -27,6 +27,16 @@ enum cd_csvd_whose cd_csvd_whose(const json_t *status, const char *volume, uint6
 int cd_csvd_ensure(char *error, size_t cap_bytes);
 /* 1: a csvd is on this node, 0: none is (its lock is free), -errno: not known. */
 int cd_csvd_look(void);
+/*
+ * csvd was killed or has crashed, and still holds its lock: a thread waits for I/O in the kernel.  It carries out no more
+ * orders, and the next csvd cannot start.  False if that is not known.
+ */
+bool cd_csvd_is_dying(void);
+/*
+ * 1: the volume's XFS is mounted on this node, 0: it is not, -errno: not known.  The kernel frees a killed csvd's lock
+ * first and unmounts afterwards, which writes to the LUN.
+ */
+int cd_csvd_mount_look(const char *volume);
 /* SIGKILLs the csvd of this node and waits for its end: 0, -ETIMEDOUT, -errno: not known whether it has ended. */
 int cd_csvd_kill(int timeout_ms);
 

@@ -13,5 +13,13 @@ bool cd_lanes_suspect(const char *volume, char *ret_path, size_t cap_bytes);
 bool cd_lanes_use(const char *volume, const char *path);
 /* Spreads the lanes over the working paths with the best ALUA state. True: text names a change. */
 bool cd_lanes_spread(const struct cd_path_data *data, char *text, size_t cap_bytes);
+bool cd_lanes_held(const char *volume);
+
+/* Only while cd_csvd_is_dying(): otherwise csvd alone changes the maps. */
+
+/* As csvd's verb `path`. device NULL: holds all lanes, and waits for the commands in flight. */
+int cd_lanes_order(const char *volume, const char *device, bool fenced);
+/* The path answers and has this node's key: its failed lanes send their queued I/O. */
+void cd_lanes_reinstate(const char *volume, const char *path);
 
 #endif

@@ -5,6 +5,7 @@
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/stat.h>
 
 #include "clusterd/volumes/csvd.h"
 #include "common/cl_cleanup.h"
@@ -51,6 +52,44 @@ bool cd_lanes_use(const char *volume, const char *path)
 	int count = lanes_read(volume, lanes);
 
 	return count < 0 || lanes_on(lanes, count, path);
+}
+
+bool cd_lanes_held(const char *volume)
+{
+	struct csv_pathmap lanes[CSV_LANES_MAX];
+	int count = lanes_read(volume, lanes);
+	bool held = false;
+
+	for (int i = 0; i < count; i++)
+		held |= lanes[i].held;
+	return held;
+}
+
+int cd_lanes_order(const char *volume, const char *device, bool fenced)
+{
+	struct csv_pathmap lanes[CSV_LANES_MAX];
+	int count = lanes_read(volume, lanes), rc = 0;
+
+	if (count <= 0)
+		return count ? count : -ENXIO;
+	if (device)
+		return csv_pathmap_continue(volume, lanes, (unsigned)count, device, fenced);
+	for (int i = 0; i < count && !rc; i++)
+		rc = csv_pathmap_hold(volume, (unsigned)i);
+	return rc;
+}
+
+void cd_lanes_reinstate(const char *volume, const char *path)
+{
+	struct csv_pathmap lanes[CSV_LANES_MAX];
+	int count = lanes_read(volume, lanes);
+	struct stat st;
+
+	if (stat(path, &st) < 0)
+		return;
+	for (int i = 0; i < count; i++)
+		if (!lanes[i].held && lanes[i].path == st.st_rdev)
+			(void)csv_pathmap_retry(volume, (unsigned)i);
 }
 
 /* The best paths, beginning with the first lane's. NULL: the lanes are spread over them already. */

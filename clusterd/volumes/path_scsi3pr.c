@@ -21,6 +21,7 @@
 #include <unistd.h>
 
 #include "clusterd/volumes/csvd.h"
+#include "clusterd/volumes/lanes.h"
 #include "clusterd/system/clock.h"
 #include "clusterd/system/path_setup.h"
 #include "clusterd/system/paths.h"
@@ -222,11 +223,15 @@ static int csvd_path(const char *volume, const char *device, const char *fenced,
 {
 	CL_CLEANUP_FREE char *error = NULL;
 	json_t *result = NULL;
-	int rc = cd_csvd_call("path",
-			      device ? json_pack("{s:s s:s s:s*}", "volume", volume, "device", device, "fenced", fenced) :
-				       json_pack("{s:s}", "volume", volume),
-			      CSVD_MS, &result, &error);
+	int rc;
 
+	if (cd_csvd_is_dying())
+		rc = cd_lanes_order(volume, device, fenced != NULL);
+	else
+		rc = cd_csvd_call("path",
+				  device ? json_pack("{s:s s:s s:s*}", "volume", volume, "device", device, "fenced", fenced) :
+					   json_pack("{s:s}", "volume", volume),
+				  CSVD_MS, &result, &error);
 	json_decref(result);
 	if (rc < 0)
 		snprintf(text, SCSI3PR_TEXT_MAX, "csvd path: %.180s", error ? error : strerror(-rc));

@@ -37,6 +37,7 @@
 #include "clusterd/system/path_setup.h"
 #include "clusterd/volumes/share.h"
 #include "common/cl_log.h"
+#include "csv/lun/map.h"
 #include "scsi3pr/scsi3pr.h"
 
 #define DOWN_MS	    5000
@@ -521,6 +522,25 @@ static void rest_alert(struct cd_watch *watch, struct watch_state *s)
 	}
 }
 
+/* A killed csvd cannot exit before its I/O has ended, and no longer answers: the maps tell what it would. */
+static void data_path_read(const struct cd_watch *watch, struct watch_state *s)
+{
+	struct csv_pathmap map;
+
+	if (csv_pathmap_look(watch->volume, 0, &map) < 0)
+		return;
+	if (!s->data[0]) {
+		snprintf(s->data, sizeof(s->data), "%s", map.path_name);
+		s->single = map.single;
+		s->several = s->lanes = !map.single;
+	}
+	if (!cd_lanes_held(watch->volume))
+		return;
+	s->changing = true;
+	scsi3pr_close(s->dev);
+	s->dev = NULL;
+}
+
 static void *watch_thread(void *arg)
 {
 	struct cd_watch *watch = arg;
@@ -531,8 +551,11 @@ static void *watch_thread(void *arg)
 	while (!atomic_load(&watch->stop)) {
 		struct scsi3pr_check check = { .health = SCSI3PR_NO_ANSWER };
 		uint64_t now_ms = cd_now_ms();
+		bool dying = cd_csvd_is_dying();
 
-		if (!s.data[0])
+		if (dying)
+			data_path_read(watch, &s);
+		else if (!s.data[0])
 			data_path_ask(watch, &s);
 		if (s.lanes && !s.changing && cd_lanes_suspect(watch->volume, s.data, sizeof(s.data)) && s.dev &&
 		    strcmp(scsi3pr_name(s.dev), s.data) != 0) {
@@ -543,6 +566,8 @@ static void *watch_thread(void *arg)
 			s.dev = path_open(watch->lun, s.data, &next, check.text);
 		if (s.dev)
 			look(s.dev, watch->key, &check);
+		if (dying && s.dev && check.health == SCSI3PR_HEALTHY)
+			cd_lanes_reinstate(watch->volume, scsi3pr_name(s.dev));
 		if (!looked(watch, &s, now_ms, &check)) {
 			/* Says nothing of the reservation: another path, another time. */
 			scsi3pr_close(s.dev);

@@ -160,6 +160,12 @@ int csv_pathmap_hold(const char *volume, unsigned lane);
 int csv_pathmap_use(const char *volume, unsigned lane, const char *device);
 /* Sends all that was held back through the path that the lane has. */
 int csv_pathmap_resume(const char *volume, unsigned lane);
+/*
+ * Ends the hold of all lanes.  fenced: their paths were fenced, and all go on by device (-EBUSY: one
+ * is not held).  Otherwise each keeps its path.
+ */
+int csv_pathmap_continue(const char *volume, const struct csv_pathmap *lanes, unsigned count,
+			 const char *device, bool fenced);
 /* A lane that was put down continues on device; a held one continues on the path that it has. */
 int csv_pathmap_revive(const char *volume, unsigned lane, const char *device);
 /* Takes the size that the path in use has now.  -EAGAIN: it does not answer, or nothing is sent just now. */

@@ -175,6 +175,23 @@ int csv_pathmap_resume(const char *volume, unsigned lane)
 	return ret < 0 ? ret : csv_map_resume(name);
 }
 
+int csv_pathmap_continue(const char *volume, const struct csv_pathmap *lanes, unsigned count,
+			 const char *device, bool fenced)
+{
+	int ret = 0;
+
+	for (unsigned i = 0; i < count; i++)
+		if (fenced && !lanes[i].held)
+			return -EBUSY;
+	for (unsigned i = 0; i < count && ret == 0; i++) {
+		if (lanes[i].held && (fenced || strcmp(lanes[i].path_name, device) == 0))
+			ret = csv_pathmap_use(volume, i, device);
+		else
+			ret = csv_pathmap_resume(volume, i);
+	}
+	return ret;
+}
+
 int csv_pathmap_revive(const char *volume, unsigned lane, const char *device)
 {
 	char name[CSV_MAP_NAME_MAX];

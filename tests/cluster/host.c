@@ -239,6 +239,27 @@ int csv_pathmap_look(const char *volume, unsigned lane, struct csv_pathmap *ret_
 	return -ENXIO;
 }
 
+int csv_pathmap_hold(const char *volume, unsigned lane)
+{
+	return -ENXIO;
+}
+
+int csv_pathmap_continue(const char *volume, const struct csv_pathmap *lanes, unsigned count,
+			 const char *device, bool fenced)
+{
+	return -ENXIO;
+}
+
+int csv_pathmap_retry(const char *volume, unsigned lane)
+{
+	return -ENXIO;
+}
+
+int csv_map_open(const char *name, int flags)
+{
+	return -ENXIO;
+}
+
 int csv_map_info(const char *name, struct csv_map_info *ret_info)
 {
 	return -ENXIO;

@@ -3,7 +3,7 @@
 
 preload.c forwards each ioctl of a node to that node's socket. A device is a loop device on a file
 of blockfs.c, which maps, holds or fails its I/O. The targets are linear, zero, error, and
-multipath with one path that never fails.
+multipath with one path, which fails only by Device.path_set().
 """
 import collections
 import errno
@@ -93,12 +93,18 @@ class Device:
     def __init__(self, blockfs, uuid="", segments=()):
         self.blockfs, self.uuid, self.number = blockfs, uuid, next(blockfs.numbers)
         self.table, self.inactive, self.suspended, self.segments = [], None, False, segments
+        self.failed = False
         self.publish()
         self.fd = blockfs.loop(self.number)
         self.dev = os.fstat(self.fd).st_rdev
 
     def publish(self):
-        self.blockfs.define(self.number, self.suspended, self.segments)
+        self.blockfs.define(self.number, self.suspended or self.failed, self.segments)
+
+    def path_set(self, failed):
+        """A multipath map queues I/O until its path is reinstated or its table is replaced."""
+        self.failed = failed
+        self.publish()
 
     def resize(self):
         """The loop driver reads the file's cached size, which concurrent I/O can keep stale."""
@@ -109,7 +115,7 @@ class Device:
             time.sleep(0)
 
     def close(self):
-        self.suspended, self.segments = False, ()
+        self.suspended, self.failed, self.segments = False, False, ()
         self.publish()
         # Detaching waits for an RCU grace period.
         threading.Thread(target=os.close, args=(self.fd,), daemon=True).start()
@@ -183,7 +189,9 @@ class DeviceMapper:
             device.inactive = list(self.table_parse(request, start, count)) or None
         elif command == TABLE:
             data = self.table_format(device, flags & TABLE_FLAG)
-        elif command not in (STATUS, MESSAGE):
+        elif command == MESSAGE:
+            device.path_set(device.failed and b"reinstate_path" not in request)
+        elif command != STATUS:
             error = errno.ENOTTY
         flags = SUSPEND_FLAG if device and device.suspended else 0
         if HEADER.size + len(data) > size:
@@ -202,7 +210,7 @@ class DeviceMapper:
     def suspend(self, device, suspended):
         device.suspended = suspended
         if not suspended and device.inactive:
-            device.table, device.inactive = device.inactive, None
+            device.table, device.inactive, device.failed = device.inactive, None, False
             numbers = {lower.dev: lower.number for lower in [*self.disks, *self.devices.values()]}
             device.segments = [self.segment(numbers, *target) for target in device.table
                                if target[2] != "error"]
@@ -231,7 +239,7 @@ class DeviceMapper:
         for start, sectors, kind, parameters in device.table:
             if kind == "multipath" and not as_loaded:
                 path = re.search(r"\d+:\d+", parameters).group()
-                parameters = f"2 0 0 0 1 1 A 0 1 0 {path} A 0"
+                parameters = f"2 0 0 0 1 1 A 0 1 0 {path} {'F' if device.failed else 'A'} 0"
             tail = padded(parameters.encode())
             end = len(data) + TARGET.size + len(tail)
             data += TARGET.pack(start, sectors, 0, end, kind.encode()) + tail

@@ -93,10 +93,10 @@ def rolling_upgrade(c):
     c.do(MAIN, f"vm checkpoint create {VM} mixed")
     r.takeover("new", "old")
 
-    # Without a drain, the primary keeps its old vmm, also at the new level.
+    # Without a drain, the primary keeps its old vmm, also at the new level. Its node is the owner.
     r.install(third)
     c.do(MAIN, f"node resume {third}")
-    c.volume_move(first)  # the release's csvd hangs if an owner is stopped during a path change
+    c.volume_move(primary)
     r.install(primary)
     r.check("all nodes are upgraded")
     assert c.status()["level"] == level

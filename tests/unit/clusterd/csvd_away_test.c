@@ -71,6 +71,11 @@ int cd_new_file_stamp(const struct cd_effect *f, const char *path, int dir, cons
 	return 0;
 }
 
+int cd_csvd_mount_look(const char *volume)
+{
+	return 0;
+}
+
 int cd_csvd_look(void)
 {
 	return 0;

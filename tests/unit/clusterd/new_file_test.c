@@ -49,6 +49,11 @@ int cd_csvd_call(const char *verb, json_t *args, int timeout_ms, json_t **ret_re
 	return rc;
 }
 
+int cd_csvd_mount_look(const char *volume)
+{
+	return 0;
+}
+
 int cd_csvd_look(void)
 {
 	return 1;
