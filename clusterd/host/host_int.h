@@ -3,6 +3,8 @@
 #ifndef CD_HOST_INT_H
 #define CD_HOST_INT_H
 
+#include <stdatomic.h>
+
 #include "clusterd/daemon.h"
 #include "clusterd/host/host.h"
 #include "clusterd/store/space.h"
@@ -74,6 +76,8 @@ struct cd_host {
 	struct cd_link *link;
 	uint64_t corosync_try_ms; /* when to start corosync if it is not there */
 	unsigned undelivered; /* timer ticks since corosync delivered a message */
+	atomic_bool restart_due; /* of corosync; a delivery cancels a restart that waits for a worker */
+	bool gathering;		 /* a request for a new membership is under way */
 	char corosync_trouble[512]; /* ... and what came of the last try */
 	uint64_t links_ms; /* when its links are looked at next; UINT64_MAX: they are being */
 	struct cd_knet_link links[CL_NODES_MAX + 1][CD_KNET_LINKS];

@@ -125,6 +125,7 @@ static void on_message(void *arg, uint32_t node, uint32_t pid, const void *data,
 	if (!cd->host->link_up || !node_bit(node))
 		return;
 	cd->host->undelivered = 0;
+	cd->host->restart_due = false;
 	if (!cd->host->votes_known) {
 		if (cd->host->group_known)
 			early_keep(cd, (uint8_t)node, data, len_bytes);
@@ -231,7 +232,7 @@ static void start_run(struct cd_job *base)
 {
 	struct start_job *job = (struct start_job *)base;
 
-	job->rc = cd_corosync_start(job->restart, job->error, sizeof(job->error));
+	job->rc = cd_corosync_start(job->restart && job->cd->host->restart_due, job->error, sizeof(job->error));
 	if (job->rc < 0 && !cl_address_is_local(job->self.address))
 		snprintf(job->error, sizeof(job->error),
 			 "this host does not have node %s's address %s: the network is down, or the system disk is a copy of that node's",
@@ -279,6 +280,11 @@ static bool is_stuck(struct cd *cd)
 	return host->undelivered > STUCK_TICKS + STUCK_RANK_TICKS * cd->self->id && host->undelivered > lease_ticks(cd);
 }
 
+struct gather_job {
+	struct cd_job job;
+	struct cd_host *host;
+};
+
 static void gather_run(struct cd_job *job)
 {
 	cl_warning("corosync delivers no messages, so a new membership is requested: %s",
@@ -287,19 +293,25 @@ static void gather_run(struct cd_job *job)
 
 static void gather_done(struct cd_job *job)
 {
+	((struct gather_job *)job)->host->gathering = false;
 	free(job);
 }
 
-/* The milder cure comes first: one expiry of the token forms a new ring of the same nodes. */
+/*
+ * The milder cure comes first: one expiry of the token forms a new ring of the same nodes.  The request blocks for as long as
+ * corosync does not answer, so the restart must not queue behind it.
+ */
 static void gather_keep(struct cd *cd)
 {
 	const unsigned ticks = cd->host->undelivered, first = ticks ? lease_ticks(cd) + GATHER_RANK_TICKS * cd->self->id : 1;
-	struct cd_job *job;
+	struct gather_job *job;
 
-	if (ticks < first || (ticks - first) % GATHER_TICKS || !(job = calloc(1, sizeof(*job))))
+	if (cd->host->gathering || ticks < first || (ticks - first) % GATHER_TICKS || !(job = calloc(1, sizeof(*job))))
 		return;
-	*job = (struct cd_job){ .run = gather_run, .done = gather_done, .key = cd_pool_key("corosync", "") };
-	cd_pool_submit(cd->work, job);
+	cd->host->gathering = true;
+	job->host = cd->host;
+	job->job = (struct cd_job){ .run = gather_run, .done = gather_done, .key = cd_pool_key("gather", "") };
+	cd_pool_submit(cd->work, &job->job);
 }
 
 void cd_host_corosync_keep(struct cd *cd)
@@ -318,6 +330,7 @@ void cd_host_corosync_keep(struct cd *cd)
 	job->cd = cd;
 	job->self = *cd->self;
 	job->restart = stuck;
+	cd->host->restart_due = stuck;
 	cd->host->undelivered = 0;
 	if (stuck)
 		cl_warning("restarting corosync: no message was delivered for more than a minute");
