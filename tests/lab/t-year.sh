@@ -140,7 +140,7 @@ event_reset() {
 	held=$(on san bash -c 'for ((first = last = 0; SECONDS < 90; )); do
 		! grep -qs core_tmr_lun_reset /proc/[0-9]*/stack || ((last = SECONDS, first = first ? first : last)); sleep 1; done; echo $((last - first))')
 	say "the target has held the reset for $held s"
-	[ "$held" -ge 45 ] || fail "the reset was held for less than 45 s"
+	[ "$held" -ge 40 ] || fail "the target has not held the reset" # 45 to 60 s, less the gaps between samples
 	guests_write "without n2"
 	wait_for 100 "n2 is down" is_state n1 n2 down
 	lab power-on n2 || fail power-on

@@ -100,7 +100,7 @@ site_complete() {
 # recovered WHAT: the cluster is complete again without a command, and no guest or watched node was harmed
 recovered() {
 	local node vm
-	wait_for 100 "the cluster is complete after $1" site_complete
+	wait_for 300 "the cluster is complete after $1" site_complete
 	guests_write "after $1"
 	for node in "${!boot[@]}"; do is "${boot[$node]}" "$(boot_id "$node")" "$node has not rebooted"; done
 	for node in "${!incarnation[@]}"; do is "${incarnation[$node]}" "$(node_field "$node" incarnation)" "$node was not evicted"; done

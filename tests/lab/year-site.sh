@@ -26,7 +26,7 @@ node_install() {
 	else
 		# wdmd rejects QEMU's iTCO.
 		on "$1" sh -ec 'cp /lab/node/fence_lab /usr/sbin/
-			echo blacklist iTCO_wdt > /etc/modprobe.d/no-itco.conf; rmmod iTCO_wdt
+			echo blacklist iTCO_wdt > /etc/modprobe.d/no-itco.conf
 			echo softdog >> /etc/modules; modprobe softdog
 			systemctl restart wdmd.service sanlock.service'
 	fi && wait_for 120 "clusterd runs on $1" on "$1" sh -c "$UNCONFIGURED"
