@@ -188,7 +188,10 @@ CORE_EFFECT(VM_DISCARD, "vm-discard")
 CORE_EFFECT(VOL_REDIRECT, "volume-redirect")
 /* volume, pr_key, term: the step PROBE, REGISTER or RESTORE.  Keys and flag HELD as for VOL_JOIN */
 CORE_EFFECT(VOL_DIRECT, "volume-direct")
-/* volume, term: enum core_volume_mode.  Flag FRESH: FAILED while a program has claimed the file system's device */
+/*
+ * volume, term: enum core_volume_mode.  Flag FRESH: FAILED while a program has claimed the file system's device.  ENXIO: the volume
+ * is not attached, and nothing claims that device
+ */
 CORE_EFFECT(VOL_MODE, "volume-mode")
 /*
  * vm, term: the version of its shared disks' access; generation: of the vmm to tell, or 0.  DONE: this node writes only where that

@@ -4,6 +4,7 @@
 
 #include "clusterd/effects/effect.h"
 #include "clusterd/effects/effect_admit.h"
+#include "clusterd/volumes/csvd.h"
 #include "clusterd/volumes/path_scsi3pr.h"
 
 #define CSVD_MS 60000
@@ -78,4 +79,7 @@ void cd_effect_vol_mode(struct cd_effect *fx)
 			  (fx->effect.flags & CORE_FLAG_FRESH) != 0);
 
 	cd_csvd_result(fx, "mode", order_new(fx, members), CSVD_MS, 0);
+	if (fx->result.outcome == CL_FAILED && fx->result.code == ENODEV &&
+	    cd_csvd_mount_look(fx->volume) == 0)
+		cd_effect_failed(fx, ENXIO, "node %s: the volume is not attached", fx->self);
 }

@@ -214,13 +214,12 @@ static uint16_t direct_restore(uint8_t node, const struct core_effect *fx)
 
 uint16_t sim_redirect_do(uint8_t node, const struct core_effect *fx)
 {
+	const bool claimed = repair_runs(fx->volume) && world.repairer == node;
+
 	if (!sim.nodes[node].attached[fx->volume])
-		return ENODEV;
+		return fx->kind == CORE_FX_VOL_MODE && !claimed ? ENXIO : ENODEV;
 	if (fx->kind == CORE_FX_VOL_MODE)
-		return fx->flags & CORE_FLAG_FRESH && repair_runs(fx->volume) &&
-				       world.repairer == node
-			       ? EBUSY
-			       : 0;
+		return fx->flags & CORE_FLAG_FRESH && claimed ? EBUSY : 0;
 	if (fx->term == CORE_REDIRECT_NONE)
 		return fx->id % 4 ? 0 : EALREADY;
 	if (fx->id < world.io[node][fx->volume].effect)
