@@ -123,6 +123,8 @@ def fault(world, bmcs, what, victim, act, proofs, after=None):
     for line in [line for line in why.splitlines() if "power" in line][:3]:
         print("   " + line)
     sys.stdout.flush()
+    # Until then a fence agent may still be running, and would power the node off again.
+    schedule.wait_for(f"{victim.name} is down", 60, lambda: node_of(witness, victim.name).get("state") in ("down", "joining", "up"))
     victim.power_off()
     victim.boot()
     bmcs[victim].plug()
