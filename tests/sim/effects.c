@@ -282,6 +282,7 @@ static uint16_t run_do(uint8_t node, struct sim_run *run)
 		if (fx->kind == CORE_FX_VM_START &&
 		    sim_lease_start(node, (uint32_t)vm, fx->generation, run->fx.vm))
 			return EBUSY;
+		sim_writes_drain((uint32_t)vm);
 		if (fx->kind == CORE_FX_VM_START) {
 			sim_oracle_start(node, (uint32_t)vm, fx->generation, false);
 			sim_processor_boots(node, (uint32_t)vm, fx->vm);

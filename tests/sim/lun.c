@@ -371,6 +371,22 @@ bool sim_writes_queued(uint8_t node, uint32_t vm)
 	return false;
 }
 
+/*
+ * The owner admits the next vmm only when the csvd of one that has ended has suspended its device, which waits for the queued
+ * writes.  A node that was fenced is not asked, so its writes stay.
+ */
+void sim_writes_drain(uint32_t vm)
+{
+	const uint32_t volume = sim_volume_of(vm);
+
+	for (uint32_t i = 0; i < SIM_WRITES; i++) {
+		struct sim_write *w = &sim.writes[i];
+
+		if (w->used && w->queued && w->vm == vm && !sim.nodes[w->node].vms[vm].state && sim_may_write(w->node, volume))
+			land(w);
+	}
+}
+
 void sim_lun_queue_drop(uint8_t node, uint32_t volume)
 {
 	for (uint32_t i = 0; i < SIM_WRITES; i++)

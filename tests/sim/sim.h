@@ -586,6 +586,7 @@ void sim_lun_key_gone(uint8_t node, uint32_t volume);
 void sim_write(uint8_t node, uint32_t vm, uint32_t generation);
 void sim_land(uint32_t index);
 bool sim_writes_queued(uint8_t node, uint32_t vm);
+void sim_writes_drain(uint32_t vm);
 void sim_writes_end(uint8_t node, uint32_t vm, bool lost);
 
 /* lease.c */
