@@ -151,7 +151,8 @@ def nowhere(world):
     world.cuts -= {(n1, n2), (n2, n1)}
     n1.path(n2, True)
     n2.path(n1, True)
-    schedule.wait_for("n1 and n2 run every VM", 120, lambda: {"3"}.isdisjoint(node for node, _ in writers(world, -50).values())
+    # The outage was everybody's, so n3 is awaited first.
+    schedule.wait_for("n1 and n2 run every VM", 120 + timing["storage-grace-s"], lambda: {"3"}.isdisjoint(node for node, _ in writers(world, -50).values())
                       and len(writers(world, -50)) == len(schedule.VMS))
     print("ok: the two that found each other took over what the third one ran")
     world.heal_network()

@@ -64,7 +64,8 @@ static uint32_t patience_ms(const struct core_state *st, const struct core_node 
 	return least_s * 1000;
 }
 
-static bool leave_alone(struct core_state *st, struct core_node *n)
+/* awaited_ms: how long the node is awaited in any case. */
+static bool leave_alone(struct core_state *st, struct core_node *n, uint32_t awaited_ms)
 {
 	uint32_t ms = patience_ms(st, n);
 
@@ -72,13 +73,13 @@ static bool leave_alone(struct core_state *st, struct core_node *n)
 		return false;
 	n->loose = true; /* from now on its keys renew its VMs' lease */
 	n->hold_until_ms = core_hold_from_now(st, ms);
-	core_node_set(st, n, CORE_NODE_ISOLATED, core_cause(CORE_WHY_LEFT_ALONE, 0, ms, 0));
+	core_node_set(st, n, CORE_NODE_ISOLATED, core_cause(CORE_WHY_LEFT_ALONE, 0, awaited_ms > ms ? awaited_ms : ms, 0));
 	return true;
 }
 
 bool core_isolated_begin(struct core_state *st, struct core_node *n, const struct core_awaited *awaited)
 {
-	if (leave_alone(st, n))
+	if (leave_alone(st, n, st->awaited & CORE_NODE_BIT(n->id) ? awaited->wait_ms : 0))
 		return true;
 	if (!(st->awaited & CORE_NODE_BIT(n->id)))
 		return false;
@@ -105,7 +106,7 @@ bool core_isolated_waits(const struct core_state *st, const struct core_node *n)
 static void awaited_reconcile(struct core_state *st, struct core_node *n)
 {
 	if (!(st->alive & CORE_NODE_BIT(n->id))) {
-		if (!leave_alone(st, n))
+		if (!leave_alone(st, n, 0))
 			core_node_lost(st, n, CORE_WHY_NODE_GONE, 0);
 	} else if (!n->hold_until_ms) {
 		n->hold_until_ms = core_hold_from_now(st, st->timing.silent_ms);
