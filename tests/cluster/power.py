@@ -191,6 +191,9 @@ def story(world):
     def no_luns():
         world.storage(drop=1 << n1.number | 1 << n3.number)
         n2.power_off()
+        # n2 might only be behind a dead switch, and its VMs could not start elsewhere.
+        schedule.wait_for("n2 is awaited", 60, lambda: node_of(n1, "n2").get("reason_code") == "AWAITED_OUTAGE")
+        schedule.must(n1, "node", "cut", "n2", "--no-wait")
     fault(world, bmcs, "power cut, and no LUN answers", n2, no_luns, ("power-off",), world.storage)
 
     def no_bmc():
