@@ -23,6 +23,11 @@ wait_for 60 "the VM writes" guest_writes $GUEST
 lab power-off n2 || fail "power-off"
 for node in n1 n3; do lab link $node storage down || fail "link"; done
 proven() { [ "$(node_field n2 proof)" = power-off ]; }
+# Once the others know that their storage is away, they take n2 for a victim of the same outage.
+awaited() { [ "$(node_field n2 reason_code)" = AWAITED_OUTAGE ]; }
+decided() { proven || awaited; }
+wait_for 600 "n2 is fenced or awaited" decided
+! awaited || ctl n1 node cut n2 --no-wait || fail "node cut"
 wait_for 600 "the BMC alone proves it" proven
 for node in n1 n3; do lab link $node storage up || fail "link"; done
 wait_for 300 "the VM writes elsewhere" guest_writes $GUEST
