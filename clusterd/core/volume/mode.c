@@ -148,7 +148,7 @@ void core_mode_result(struct core_state *st, const struct core_effect *fx,
 
 	if (v->state == CORE_VOLUME_UNUSED || v->remove)
 		return;
-	/* A node that cannot attach the volume, and runs no repair, gets the mode when it attaches. */
+	/* A node without the volume, and without a repair, gets the mode when it attaches. */
 	if (result->outcome == CL_DONE ||
 	    (st->level >= CORE_LEVEL_R5 && result->outcome == CL_FAILED && result->code == ENXIO &&
 	     !(v->attached & CORE_NODE_BIT(fx->node)))) {
