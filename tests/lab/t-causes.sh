@@ -27,9 +27,12 @@ fails() { # fails WORD ARGS...: exit 1, WORD is in its line
 }
 vm() { ctl n1 vm create "$@" --kernel $H/vmlinuz --initrd $H/initrd --memory 128M --append "console=ttyS0 hf.ram_mib=24 hf.tell_every=20 hf.interval_ms=20"; }
 free_mib() { on n1 sh -c "df --output=avail -BM $V | tail -1 | tr -dc 0-9"; }
-fill() { # fill MIB: so much is left on vol1
-	on n1 sh -c "fallocate -l $(($(free_mib) - $1))M $V/fill$1" || fail "fallocate"
+fill_once() { # a guest may take space between df and fallocate
+	local more
+	on n1 rm -f "$V/fill$1" && more=$(($(free_mib) - $1)) || return
+	[ "$more" -le 0 ] || on n1 fallocate -l "${more}M" "$V/fill$1"
 }
+fill() { wait_for 60 "$1 MiB are left on vol1" fill_once "$1"; }
 column() { ctl "$1" volume list --json | jq -r ".volumes[0].$2"; }
 
 say "why a VM does not start"
