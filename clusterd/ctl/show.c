@@ -460,7 +460,7 @@ void ctl_show_status(const json_t *status)
 		printf("*** the web console's certificate must be renewed: `clusterctl certificate show` ***\n");
 	rekey_print(json_object_get(status, "rekey"));
 	if (json_is_true(json_object_get(status, "by_keys")))
-		printf("no majority answers: this node's VMs keep running on its reservations, and nothing is started or moved\n");
+		printf("no majority answers, but this node holds its reservations: its VMs keep running, and nothing is started or moved\n");
 	if (json_is_true(json_object_get(status, "frozen")))
 		printf("*** this node's VMs are frozen: %s ***\n",
 		       ctl_text(status, "frozen_reason")[0] ? ctl_text(status, "frozen_reason") : "the node is cut off");
