@@ -11,8 +11,9 @@
 bool cd_lanes_suspect(const char *volume, char *ret_path, size_t cap_bytes);
 /* True also if the lanes cannot be read. */
 bool cd_lanes_use(const char *volume, const char *path);
-/* Spreads the lanes over the working paths with the best ALUA state. True: text names a change. */
-bool cd_lanes_spread(const struct cd_path_data *data, char *text, size_t cap_bytes);
+/* Spreads the lanes over the paths of cd_paths_best(). True: text names a change. */
+bool cd_lanes_spread(const char *volume, const struct scsi3pr_lun *best, char *text,
+		     size_t cap_bytes);
 bool cd_lanes_held(const char *volume);
 
 /* Only while cd_csvd_is_dying(): otherwise csvd alone changes the maps. */

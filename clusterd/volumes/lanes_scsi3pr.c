@@ -115,27 +115,26 @@ static json_t *spread_plan(const struct csv_pathmap *lanes, int count,
 	return list;
 }
 
-bool cd_lanes_spread(const struct cd_path_data *data, char *text, size_t cap_bytes)
+bool cd_lanes_spread(const char *volume, const struct scsi3pr_lun *best, char *text,
+		     size_t cap_bytes)
 {
 	struct csv_pathmap lanes[CSV_LANES_MAX];
 	CL_CLEANUP_FREE char *error = NULL;
-	int count = lanes_read(data->volume, lanes), rc;
+	int count = lanes_read(volume, lanes), rc;
 	json_t *list, *result = NULL;
-	struct scsi3pr_lun best;
 	size_t at;
 
 	if (count <= 0 || lanes[0].single)
 		return false;
-	cd_paths_best(data, &best);
-	list = spread_plan(lanes, count, &best);
+	list = spread_plan(lanes, count, best);
 	if (!list)
 		return false;
 	at = (size_t)snprintf(text, cap_bytes, "I/O uses");
 	for (size_t i = 0; i < json_array_size(list) && at < cap_bytes; i++)
 		at += (size_t)snprintf(text + at, cap_bytes - at, "%s %s", i ? "," : "",
 				       json_string_value(json_array_get(list, i)));
-	rc = cd_csvd_call("path", json_pack("{s:s s:o}", "volume", data->volume, "spread", list),
-			  CSVD_MS, &result, &error);
+	rc = cd_csvd_call("path", json_pack("{s:s s:o}", "volume", volume, "spread", list), CSVD_MS,
+			  &result, &error);
 	json_decref(result);
 	return rc == 0;
 }

@@ -436,8 +436,13 @@ static void paths_use(struct cd_watch *watch, const struct scsi3pr_lun *lun)
 		notice_post(watch, NOTICE_FAILOVER, 0, "a second path is registered: path failover is enabled");
 	for (unsigned i = 0; i < lun->n_paths && has_failover(watch, &s); i++)
 		cd_path_hasten(lun->path[i]);
-	if (s.lanes && atomic_load(&watch->spreads) && cd_lanes_spread(&data, text, sizeof(text)))
-		notice_post(watch, NOTICE_SPREAD, 0, text);
+	if (s.lanes && !s.single && atomic_load(&watch->spreads)) {
+		struct scsi3pr_lun best;
+
+		cd_paths_best(&data, &best);
+		if (cd_lanes_spread(watch->volume, &best, text, sizeof(text)))
+			notice_post(watch, NOTICE_SPREAD, 0, text);
+	}
 }
 
 static void *paths_thread(void *arg)
