@@ -2,7 +2,7 @@
 /*
  * What a member may say of itself when `validate` asks it: every line is whole, and can be sent.
  *
- * fuzz-sources: clusterd/validate/judge_arrays.c scsi3pr/alua.c scsi3pr/path_fence.c scsi3pr/path_choice.c
+ * fuzz-sources: clusterd/validate/judge_arrays.c scsi3pr/alua.c scsi3pr/path_fence.c scsi3pr/path_choice.c scsi3pr/mode.c
  * fuzz-sources: scsi3pr/codec.c scsi3pr/sense.c scsi3pr/vpd.c scsi3pr/device.c scsi3pr/fence.c
  * fuzz-sources: clusterd/validate/judge.c clusterd/validate/judge_line.c clusterd/validate/judge_luns.c clusterd/validate/judge_pacemaker.c clusterd/validate/judge_processor.c common/cl_cpu.c common/cl_types.c
  * fuzz-sources: clusterd/validate/judge_witness.c clusterd/validate/judge_shares.c clusterd/validate/judge_networks.c
