@@ -4,12 +4,13 @@
  * (docs/design/fencing.md#waiting-for-a-node). Every node keeps these times on its own clock;
  * the node that proposes MEMBERS puts its result into the log.
  *
- *   restart  The node shows a sign of life, and gets takeover_ms from its loss. If its disk
- *            heartbeat says that corosync restarts, it gets silent_ms, as for a restart of
- * clusterd. outage   This node itself lost the majority or all its LUNs, so the fault was shared,
- * and switch ports return one by one. Missing nodes get ten times the outage's length after its
- * end, at most storage-grace-s. If this node could read the disk heartbeats throughout, only nodes
- * that show a sign of life get that time.
+ * Restart: the node shows a sign of life, and gets takeover_ms from its loss. If its disk heartbeat
+ * says that corosync restarts, it gets silent_ms, as for a restart of clusterd.
+ *
+ * Outage: this node itself lost the majority or all its LUNs, so the fault was shared, and switch
+ * ports return one by one. Missing nodes get ten times the outage's length after its end, at most
+ * storage-grace-s. If this node could read the disk heartbeats throughout, only nodes that show a
+ * sign of life get that time.
  *
  * Never needed for safety: waiting only postpones an eviction.
  */

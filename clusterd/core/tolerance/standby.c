@@ -291,7 +291,7 @@ static void step_result(struct core_state *st, struct core_vm *vm, const struct 
 	} else if (s->phase == CORE_STANDBY_COPYING) {
 		s->phase = CORE_STANDBY_PROTECTED;
 		s->since_wall_ms = st->wall_ms;
-		/* A deadline, because cluster time stands still without one. */
+		/* A deadline, because cluster time stops without one. */
 		if (st->level >= CORE_LEVEL_R5 && s->failures)
 			s->next_ms = st->now_ms + CORE_STANDBY_STABLE_MS;
 		core_standby_explain(st, vm, CORE_WHY_STANDBY_PROTECTED, NULL);
