@@ -11,7 +11,7 @@ noinst_PROGRAMS += %D%/fusewrites
 %C%_fusewrites_SOURCES = %D%/fusewrites.c
 %C%_fusewrites_CFLAGS = $(AM_CFLAGS) $(FUSE_CFLAGS) -pthread
 %C%_fusewrites_LDADD = $(FUSE_LIBS) -lpthread
-EXTRA_DIST += %D%/network %D%/replica %D%/replica_link.py %D%/replica_probe.py %D%/namespaces.py %D%/config %D%/memory %D%/merge %D%/checkpoints %D%/scale %D%/thin %D%/space %D%/csv %D%/csv_load.py %D%/failover %D%/failover_lab.py %D%/thaw %D%/fence %D%/luns
+EXTRA_DIST += %D%/network %D%/replica %D%/replica_link.py %D%/replica_probe.py %D%/namespaces.py %D%/config %D%/memory %D%/merge %D%/checkpoints %D%/scale %D%/thin %D%/space %D%/csv %D%/csv_load.py %D%/failover %D%/failover_lab.py %D%/thaw %D%/weights %D%/fence %D%/luns
 # The core alone: no root, no devices.
 noinst_PROGRAMS += %D%/core
 %C%_core_SOURCES = %D%/core.c

@@ -22,6 +22,7 @@
 #include "clusterd/admission/roles.h"
 #include "clusterd/balance/balance.h"
 #include "clusterd/balance/memory.h"
+#include "clusterd/cpu/keeper.h"
 #include "clusterd/daemon.h"
 #include "clusterd/effects/effects.h"
 #include "clusterd/effects/leftovers.h"
@@ -261,6 +262,7 @@ static void on_timer(void *arg)
 		cd_balance_keep(cd);
 		cd_history_keep(cd);
 		cd_memory_keep(cd);
+		cd_cpu_keep(cd);
 		cd_network_keep(cd);
 		heartbeats_keep(cd);
 		cd_health_keep(cd);

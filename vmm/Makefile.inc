@@ -43,7 +43,7 @@ libvmm_a_SOURCES = \
 	%D%/display/screen.c %D%/display/screen.h %D%/display/keys.c %D%/display/keys.h %D%/devices/panic.c %D%/devices/panic.h \
 	%D%/devices/watchdog.c %D%/devices/watchdog.h %D%/devices/genid.c %D%/devices/genid.h
 libvmm_io_a_SOURCES = \
-	%D%/vmm.h %D%/machine.h %D%/bays.c %D%/handover.c %D%/handover.h %D%/machine_kvm.c %D%/machine_devices.c %D%/machine_wiring.c %D%/memory_use.c %D%/paging.c \
+	%D%/vmm.h %D%/machine.h %D%/bays.c %D%/handover.c %D%/handover.h %D%/machine_kvm.c %D%/machine_devices.c %D%/machine_wiring.c %D%/memory_use.c %D%/numa.c %D%/paging.c \
 	%D%/cpu/guard.h %D%/cpu/guard.c %D%/cpu/dirty_ring.h %D%/cpu/dirty_ring_kvm.c %D%/cpu/run_kvm.c %D%/cpu/vcpu_kvm.c %D%/host_kvm.c %D%/slots_kvm.c %D%/boot/boot_kvm.c \
 	%D%/sandbox/rundir.h %D%/sandbox/rundir.c \
 	%D%/io.h %D%/io.c %D%/control/tty.h %D%/control/tty.c \

@@ -172,6 +172,8 @@ int vmm_dev_replace(struct vmm *vm, unsigned index, struct vmm_dev *dev, char **
 /* For disk i, on its configured bus; NULL: out of memory. */
 struct vmm_blk *vmm_controller_new(struct vmm *vm, unsigned i);
 
+/* numa.c: before the memory is touched.  As root. */
+void vmm_numa_bind(const struct vmm *vm);
 /* paging.c: after the memory was made.  As root. */
 int vmm_paging_new(struct vmm *vm, char **ret_error);
 

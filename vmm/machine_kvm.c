@@ -197,6 +197,7 @@ static int memory_new(struct vmm *vm, char **ret_error)
 	vm->mem.discard = vmm_memfd_discard;
 	if (!dirty || !vm->mem.released || !vm->mem.summary)
 		return vmm_error(ret_error, ENOMEM, "guest memory: out of memory");
+	vmm_numa_bind(vm);
 	r = vmm_paging_new(vm, ret_error);
 	if (r < 0)
 		return r;
@@ -373,13 +374,19 @@ static int vm_create(struct vmm *vm, char **ret_error)
 
 static void locks_init(struct vmm *vm)
 {
+	pthread_mutexattr_t inherit;
 	pthread_condattr_t attr;
 
 	pthread_condattr_init(&attr);
 	pthread_condattr_setclock(&attr, CLOCK_MONOTONIC);
 	vm->dev_lock = (pthread_mutex_t)PTHREAD_RECURSIVE_MUTEX_INITIALIZER_NP;
 	pthread_mutex_init(&vm->op_lock, NULL);
-	pthread_mutex_init(&vm->run_lock, NULL);
+	/* The guard must not wait for a vCPU that holds this lock and is throttled by a CPU limit or weight. */
+	pthread_mutexattr_init(&inherit);
+	pthread_mutexattr_setprotocol(&inherit, PTHREAD_PRIO_INHERIT);
+	if (pthread_mutex_init(&vm->run_lock, &inherit) != 0)
+		pthread_mutex_init(&vm->run_lock, NULL);
+	pthread_mutexattr_destroy(&inherit);
 	pthread_cond_init(&vm->idle_cond, &attr);
 	pthread_cond_init(&vm->run_cond, &attr);
 	pthread_cond_init(&vm->park_cond, &attr);

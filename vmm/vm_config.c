@@ -386,6 +386,25 @@ static int unique_check(const struct reader *r, const struct vmm_config *c)
 	return 0;
 }
 
+static int host_nodes_get(const struct reader *r, struct vmm_config *c)
+{
+	static const char allowed[] = "one number from 0 to 63 for each NUMA node";
+	json_t *list = json_object_get(r->object, "host_nodes"), *v;
+	size_t i;
+
+	if (!list)
+		return 0;
+	if (json_array_size(list) != c->numa)
+		return refuse_value(r, "host_nodes", list, allowed);
+	json_array_foreach(list, i, v) {
+		if (!json_is_integer(v) || json_integer_value(v) < 0 || json_integer_value(v) > 63)
+			return refuse_value(r, "host_nodes", v, allowed);
+		c->host_nodes[i] = (uint8_t)json_integer_value(v);
+	}
+	c->bound = true;
+	return 0;
+}
+
 static int numbers_get(const struct reader *r, struct vmm_config *c)
 {
 	uint64_t memory = 0, cpus = 1, numa = 1, uid = 0, downtime = 300, lent = 0, paged = 0;
@@ -419,7 +438,7 @@ static int numbers_get(const struct reader *r, struct vmm_config *c)
 	c->numa = (unsigned)numa;
 	c->uid = (uid_t)uid;
 	c->downtime_ms = (unsigned)downtime;
-	return e;
+	return e ? e : host_nodes_get(r, c);
 }
 
 static int strings_get(const struct reader *r, struct vmm_config *c)
@@ -550,6 +569,7 @@ static int config_get(const struct reader *r, struct vmm_config *c)
 					     "watchdog",
 					     "generation_id",
 					     "numa",
+					     "host_nodes",
 					     "enlightenments",
 					     "paged_mib",
 					     "paging_dir",

@@ -18,6 +18,7 @@
 #include "common/track/layout.h"
 #include "vmm/boot/smbios.h"
 #include "vmm/layout.h"
+#include "vmm/cpu/topology.h"
 
 struct vmm_config_disk {
 	/* Either volume and path on it, or file. */
@@ -89,6 +90,8 @@ struct vmm_config {
 	bool nested;
 	bool dirty_ring; /* where KVM has it; the guest sees no difference */
 	unsigned numa; /* nodes that processors and memory are divided into; divides cpus */
+	bool bound;    /* host_nodes is given */
+	uint8_t host_nodes[VMM_NODES_MAX];
 	unsigned sockets; /* 0: one for each node */
 	bool smt;
 	struct vmm_identity identity; /* from machine version 4, as the next */

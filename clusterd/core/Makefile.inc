@@ -25,6 +25,7 @@ clusterd_core_sources = \
 	clusterd/core/node/loss.h clusterd/core/node/node.c clusterd/core/node/power.c clusterd/core/node/powered.c \
 	clusterd/core/node/fast.c clusterd/core/node/fast.h clusterd/core/node/fast_mode.c \
 	clusterd/core/node/quarantine.c clusterd/core/node/shutdown.c clusterd/core/node/shutdown.h \
+	clusterd/core/vm/cpu_reservation.c clusterd/core/vm/cpu_reservation.h \
 	clusterd/core/node/health.c clusterd/core/node/health.h clusterd/core/node/remove.c clusterd/core/node/storage.c clusterd/core/node/watchdog.c clusterd/core/node/who.c \
 	clusterd/core/vm/attach.c clusterd/core/vm/attach.h clusterd/core/vm/balance.c clusterd/core/vm/balance.h clusterd/core/vm/checkpoint.c clusterd/core/vm/layer_files.c clusterd/core/vm/settings/platform.h clusterd/core/vm/settings/platform.c clusterd/core/vm/settings/slots.c clusterd/core/vm/settings/slots.h \
 	clusterd/core/vm/sharing/reservation.c clusterd/core/vm/sharing/reservation.h clusterd/core/vm/sharing/sharing.c clusterd/core/vm/sharing/sharing.h clusterd/core/vm/sharing/state.h clusterd/core/vm/checkpoint_encoding.c clusterd/core/vm/checkpoint.h clusterd/core/vm/clone.c clusterd/core/vm/clone.h clusterd/core/vm/copy.c clusterd/core/vm/disk.c clusterd/core/vm/disk_format.h clusterd/core/vm/file_error.h clusterd/core/vm/disk_move.c clusterd/core/vm/disk_size.c clusterd/core/vm/disk_size.h clusterd/core/vm/merge.c clusterd/core/vm/merge.h clusterd/core/vm/drain.c clusterd/core/vm/failback.c \

@@ -606,6 +606,7 @@ static void code_command(struct coder *c, struct core_command *cmd)
 	case CORE_CMD_NODE_HEALTH:
 		code_node(c, &cmd->node, false);
 		code_u32(c, &cmd->memory_mib);
+		code_u8(c, &cmd->level);
 		break;
 	case CORE_CMD_NET_REPORT:
 		code_node(c, &cmd->node, false);

@@ -212,7 +212,7 @@ struct core_vm_summary {
 	uint64_t digest; /* 0: not computed */
 	uint64_t keys;	 /* a Bloom filter of the name and the disks; only in core_state.summaries */
 	uint32_t memory_mib;
-	uint32_t cpus;
+	uint16_t cpus, cpu_reservation;
 	core_nodes at;
 	uint16_t groups[2]; /* hashes of the anti-affinity and the affinity group; 0: none */
 	uint16_t used;	    /* 0: the slot is free */
@@ -413,7 +413,7 @@ enum core_command_kind {
 	CORE_CMD_STANDBY_LOST, /* name, generation, text; size_bytes: the standby's generation; force: on purpose.  From the VM's node */
 	/* from CORE_LEVEL_R5 on */
 	CORE_CMD_VOLUME_GRACE, /* name; generation: the term; members: whom the grace period waits for. From the volume's owner */
-	CORE_CMD_NODE_HEALTH, /* node, memory_mib; name: its version; text: its warning.  From that node, from CORE_LEVEL_R5 on */
+	CORE_CMD_NODE_HEALTH, /* node, memory_mib; level: its NUMA nodes; name: its version; text: its warning.  From that node, from CORE_LEVEL_R5 on */
 	CORE_CMD_KINDS,
 };
 

@@ -201,6 +201,7 @@ struct core_node {
 	char warning[CORE_TEXT_MAX]; /* about its host (node/health.h); from CORE_LEVEL_R5 on */
 	char version[CL_NAME_MAX]; /* of its clusterd, or "": not reported; from CORE_LEVEL_R5 on */
 	uint16_t cpus;
+	uint8_t numa_nodes; /* of its host; 0: not reported; from CORE_LEVEL_R5 on */
 	struct cl_cpu cpu; /* what its processors offer a guest, as it said; from CORE_LEVEL_R2 on */
 	uint64_t csvd;	      /* instance of the csvd that its volumes are attached by; 0: not known */
 	uint64_t since_ms;    /* cluster time of the last change of state */

@@ -114,6 +114,7 @@ static void code_the_node(struct coder *c, struct core_node *n, uint32_t level)
 	if (level >= CORE_LEVEL_R5) {
 		CODE_STR(c, n->warning);
 		CODE_STR(c, n->version);
+		code_u8(c, &n->numa_nodes);
 	}
 	for (i = 0; i < n->losses; i++)
 		code_u64(c, &n->lost_ms[i]);

@@ -119,6 +119,8 @@ static const struct use {
 	{ "holdfast_vm_cpu_seconds_total", "Host CPU time used by a VM, including device emulation.", NULL, NULL, "cpu_us", "", US, false },
 	{ "holdfast_vm_cpu_steal_seconds_total", "Time that a VM's vCPUs waited for a host CPU.", NULL, NULL,
 	  "steal_us", "", US, false },
+	{ "holdfast_vm_cpu_throttled_seconds_total", "Time that a VM waited because of its CPU limit, summed over the host CPUs.", NULL, NULL,
+	  "throttled_us", "", US, false },
 	{ "holdfast_vm_memory_resident_bytes", "Memory that a VM uses: touched, and not returned to the host.", NULL, NULL, "resident", "", 1, true },
 	{ "holdfast_vm_memory_needed_bytes", "Memory in use, as reported by the guest.", NULL, NULL, "needed", "", 1, true },
 	{ "holdfast_vm_memory_returned_bytes", "Memory that a VM's guest has returned to the host.", NULL, NULL, "returned", "", 1, true },
@@ -171,6 +173,23 @@ static void uses_print(FILE *out, const json_t *vms)
 	}
 }
 
+static void numa_print(FILE *out, const json_t *vms)
+{
+	const json_t *vm, *host;
+	size_t i, k;
+
+	family(out, "holdfast_vm_numa_state", "Whether a VM's vCPUs are bound, or why not; only on hosts with several NUMA nodes.", "gauge");
+	json_array_foreach(vms, i, vm)
+		if (json_is_object(json_object_get(vm, "numa")))
+			fprintf(out, "holdfast_vm_numa_state{vm=\"%.64s\",state=\"%.16s\"} 1\n", ctl_text(vm, "name"),
+				ctl_text(json_object_get(vm, "numa"), "state"));
+	family(out, "holdfast_vm_numa_host_node", "The host NUMA node that has the memory of a guest's NUMA node.", "gauge");
+	json_array_foreach(vms, i, vm)
+		json_array_foreach(json_object_get(json_object_get(vm, "numa"), "host_nodes"), k, host)
+			fprintf(out, "holdfast_vm_numa_host_node{vm=\"%.64s\",guest_node=\"%zu\"} %d\n", ctl_text(vm, "name"), k,
+				(int)json_integer_value(host));
+}
+
 void ctl_metrics_meters_print(FILE *out, const json_t *meters)
 {
 	const json_t *measured = json_object_get(meters, "measured");
@@ -186,4 +205,5 @@ void ctl_metrics_meters_print(FILE *out, const json_t *meters)
 	       "gauge");
 	fprintf(out, "holdfast_lease_left_seconds %.15g\n", json_number_value(json_object_get(meters, "lease_ms")) / 1000);
 	uses_print(out, json_object_get(json_array_get(json_object_get(meters, "nodes"), 0), "vms"));
+	numa_print(out, json_object_get(json_array_get(json_object_get(meters, "nodes"), 0), "vms"));
 }

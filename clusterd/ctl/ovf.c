@@ -84,6 +84,11 @@ static void platform_write(FILE *f, const json_t *vm, const struct ctl_ovf_disk 
 		setting_write(f, "bios_uuid", 0, json_object_get(vm, "uuid"));
 	setting_write(f, "disk_bus", 0, json_object_get(policy, "disk_bus"));
 	setting_write(f, "enlightenments", 0, json_object_get(policy, "enlightenments"));
+	if (ctl_number(policy, "cpu_weight") != CORE_CPU_WEIGHT)
+		setting_write(f, "cpu_weight", 0, json_object_get(policy, "cpu_weight"));
+	setting_write(f, "cpu_reservation", 0, json_object_get(policy, "cpu_reservation"));
+	setting_write(f, "cpu_limit", 0, json_object_get(policy, "cpu_limit"));
+	setting_write(f, "numa_binding", 0, json_object_get(policy, "numa_binding"));
 	for (i = 0; i < n_disks; i++) {
 		for (size_t k = 0; k < CL_ARRAY_LEN(keys); k++)
 			setting_write(f, keys[k], i + 1, json_object_get(disks[i].source, keys[k]));

@@ -450,7 +450,8 @@ int ctl_vm_get(struct ctl *ctl, const char *name, json_t **ret_status, json_t **
 	return ctl_error(ctl, CTL_FAILED, "ENOENT", "there is no VM %s", name);
 }
 
-/* What a VM that runs uses, from its node, as "memory_use": {resident, needed, returned, untouched}; unless that does not answer. */
+/* What a VM that runs uses, from its node, as "memory_use": {resident, needed, returned, untouched}, and "cpu_use":
+ * {throttled_us, numa}; unless that does not answer. */
 static void memory_use_add(struct ctl *ctl, json_t *vm)
 {
 	static const char *const keys[] = { "resident", "needed", "returned", "untouched" };
@@ -472,6 +473,8 @@ static void memory_use_add(struct ctl *ctl, json_t *vm)
 				if (json_object_get(one, keys[n]))
 					json_object_set(use, keys[n], json_object_get(one, keys[n]));
 			json_object_set_new(vm, "memory_use", use);
+			json_object_set_new(vm, "cpu_use", json_pack("{s:O* s:O*}", "throttled_us", json_object_get(one, "throttled_us"),
+								     "numa", json_object_get(one, "numa")));
 		}
 	}
 	json_decref(reply);

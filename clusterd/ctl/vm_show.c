@@ -170,6 +170,24 @@ static void state_rows(struct sheet *s)
 	row(s, "Progress");
 }
 
+static void cpu_rows(struct sheet *s)
+{
+	const json_t *use = json_object_get(s->vm, "cpu_use"),
+		     *throttled = json_object_get(use, "throttled_us"),
+		     *policy = json_object_get(s->vm, "policy");
+	const json_int_t weight = ctl_number(policy, "cpu_weight");
+
+	if (json_is_null(throttled) &&
+	    (ctl_number(policy, "cpu_limit") || ctl_number(policy, "cpu_reservation") ||
+	     (weight && weight != CORE_CPU_WEIGHT)))
+		add(s, "the VM's node has no cgroup v2 cpu controller for the VM");
+	row(s, "Not applied");
+	if (json_integer_value(throttled))
+		add(s, "%.1f s", json_number_value(throttled) / 1e6);
+	row(s, "Throttled");
+	text_row(s, "Host NUMA nodes", json_object_get(use, "numa"), "text");
+}
+
 static void device_rows(struct sheet *s)
 {
 	const json_t *disks = json_object_get(s->vm, "disks");
@@ -257,6 +275,7 @@ void ctl_vm_print(const json_t *vm, bool defaults)
 		{ "Status", state_rows },
 		{ "Hardware", device_rows },
 		{ "Pending until the next cold start", pending_rows },
+		{ "CPU resources", cpu_rows },
 		{ "Dynamic memory", NULL },
 		{ "Boot", NULL },
 		{ "Checkpoints", checkpoint_rows },

@@ -9,6 +9,7 @@
 #include <jansson.h>
 #include <stdatomic.h>
 
+#include "clusterd/cpu/numa_guest.h"
 #include "clusterd/core/core.h"
 #include "clusterd/core/vm/sharing/sharing.h"
 #include "clusterd/effects/merge_watch.h"
@@ -59,6 +60,7 @@ struct cd_effect {
 	struct core_vm_spec vm;
 	struct cl_cpu cpu; /* what its guest is given; vendor UNKNOWN: that is not decided */
 	uint8_t numa;
+	struct cd_numa_guest numa_guest;
 	bool hyperv;
 	uint8_t priority; /* enum core_priority */
 	uint8_t devices;  /* enum core_guest_device */

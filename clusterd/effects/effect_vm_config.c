@@ -6,12 +6,15 @@
 #include "clusterd/core/vm/machine_type.h"
 #include "clusterd/core/vm/settings/platform.h"
 #include "clusterd/core/vm/settings/slots.h"
+#include "clusterd/cpu/numa.h"
 #include "clusterd/effects/effect.h"
 #include "clusterd/effects/effect_track.h"
 #include "clusterd/effects/effect_vm.h"
 #include "clusterd/system/check.h"
 #include "clusterd/system/node_file.h"
 #include "clusterd/system/paths.h"
+#include "clusterd/vms/presence.h"
+#include "clusterd/vms/rundir.h"
 #include "clusterd/volumes/csvd.h"
 
 static const char *const bus_names[] = { "virtio", "scsi", "sata", "nvme" };
@@ -204,6 +207,15 @@ static void processors_put(const struct cd_effect *fx, json_t *json)
 		json_object_set_new(json, "dirty_ring", json_true());
 }
 
+static void binding_put(const struct cd_effect *fx, const char *dir, json_t *json)
+{
+	const bool successor = cd_rundir_held(CD_RUNDIR_NOW, fx->vm.name) > 0;
+	json_t *nodes = cd_numa_bind(fx->vm.name, dir, &fx->numa_guest, successor ? NULL : cd_presence_each);
+
+	if (nodes)
+		json_object_set_new(json, "host_nodes", nodes);
+}
+
 static unsigned machine_version(const struct cd_effect *fx)
 {
 	if (fx->vm.machine_type)
@@ -320,6 +332,7 @@ int cd_effect_vmm_config(const struct cd_effect *fx, const char *dir, const char
 	if (json) {
 		memory_put(fx, json);
 		processors_put(fx, json);
+		binding_put(fx, dir, json);
 		boot_put(fx, json);
 		devices_put(fx, json);
 	}

@@ -274,6 +274,7 @@ static void effect_copy(struct cd *cd, struct cd_effect *fx)
 		core_spec_copy(&fx->vm, &st->vms[e->vm].config);
 		fx->cpu = st->vms[e->vm].cpu;
 		fx->numa = st->vms[e->vm].numa;
+		fx->numa_guest = cd_numa_guest_of(&st->vms[e->vm]);
 		fx->hyperv = st->vms[e->vm].hyperv;
 		layers_copy(&st->vms[e->vm].layers, fx);
 		for (uint8_t i = 0; i < st->vms[e->vm].config.disk_count; i++)

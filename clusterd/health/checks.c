@@ -73,20 +73,19 @@ static const char *huge_pages_problem(const char *root)
 
 /*
  * Only under clusterd.service, which provides for all of this.  Elsewhere the first vmm enables
- * huge pages, and cgroups are optional.
+ * huge pages, and cgroups are optional, except for what a VM's own settings ask for.
  */
 static json_t *settings_problems(const char *root)
 {
 	json_t *list = json_array();
-	const char *problem;
+	const bool units = cd_exec_has_units();
+	const char *problem = units ? huge_pages_problem(root) : NULL;
 	char text[200];
 
-	if (!cd_exec_has_units())
-		return list;
-	problem = huge_pages_problem(root);
 	if (problem)
 		json_array_append_new(list, json_string(problem));
-	for (enum cd_unapplied setting = 0; setting < CD_UNAPPLIED_KINDS; setting++)
+	for (enum cd_unapplied setting = units ? 0 : CD_UNAPPLIED_CPU; setting < CD_UNAPPLIED_KINDS;
+	     setting++)
 		if (cd_unapplied_text(setting, text, sizeof(text)) < 0)
 			json_array_append_new(list, json_string(text));
 	return list;

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "clusterd/core/node/health.h"
+#include "clusterd/cpu/numa.h"
 #include "clusterd/daemon.h"
 #include "clusterd/health/checks.h"
 #include "clusterd/host/host.h"
@@ -25,6 +26,7 @@ static struct {
 	bool settled; /* until then, a warning in the state is from before this process */
 	uint64_t check_ms, report_ms, differs_ms;
 	uint32_t memory_mib, found_mib;
+	uint8_t numa_nodes, found_numa_nodes;
 } keeper;
 
 /* As many sentences as fit, and the number of the others. */
@@ -59,6 +61,7 @@ static void check_run(struct cd_job *job)
 	checks = cd_health_check("");
 	join(checks, keeper.found);
 	keeper.found_mib = cd_health_memory_mib();
+	keeper.found_numa_nodes = (uint8_t)cd_numa_node_count();
 }
 
 static void check_done(struct cd_job *job)
@@ -67,6 +70,7 @@ static void check_done(struct cd_job *job)
 
 	keeper.check_ms = now_ms + EVERY_MS;
 	keeper.memory_mib = keeper.found_mib;
+	keeper.numa_nodes = keeper.found_numa_nodes;
 	if (strcmp(keeper.found, keeper.warning) != 0) {
 		if (!keeper.differs_ms)
 			keeper.differs_ms = now_ms;
@@ -97,7 +101,7 @@ static void report(struct cd *cd)
 
 	if (st->level < CORE_LEVEL_R5 || !keeper.memory_mib || !self->seen ||
 	    (self->memory_mib == offered_mib && strcmp(self->warning, warning) == 0 &&
-	     strcmp(self->version, cd->version) == 0) ||
+	     strcmp(self->version, cd->version) == 0 && self->numa_nodes == keeper.numa_nodes) ||
 	    !cd_host_status(cd).open)
 		return;
 	cmd = calloc(1, sizeof(*cmd));
@@ -106,6 +110,7 @@ static void report(struct cd *cd)
 	cmd->kind = CORE_CMD_NODE_HEALTH;
 	cmd->node = (uint8_t)cd->self->id;
 	cmd->memory_mib = offered_mib;
+	cmd->level = keeper.numa_nodes;
 	(void)snprintf(cmd->name, sizeof(cmd->name), "%s", cd->version);
 	(void)snprintf(cmd->text, sizeof(cmd->text), "%s", warning);
 	keeper.report_ms = UINT64_MAX;

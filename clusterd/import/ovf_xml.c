@@ -92,6 +92,22 @@ static void allocation_read(const struct ovf *ovf, const xmlNode *item, const ch
 				     item_text(ovf, item, "AllocationUnits"));
 }
 
+static int cpu_read(const struct ovf *ovf, const xmlNode *item)
+{
+	const char *units = item_text(ovf, item, "AllocationUnits");
+	const bool hyperv = !strcasecmp(units, "percent / 1000");
+	const int r = foreign_number(ovf->vm, "number of vCPUs", item_text(ovf, item, "VirtualQuantity"), "", &ovf->vm->cpus);
+
+	if (hyperv || !strcasecmp(units, "hertz * 10^6") || !strcasecmp(units, "MegaHertz") || !strcasecmp(units, "MHz"))
+		foreign_cpu(ovf->vm, &(struct foreign_cpu){ .weight = item_text(ovf, item, "Weight"),
+							    .reservation = item_text(ovf, item, "Reservation"),
+							    .limit = item_text(ovf, item, "Limit"),
+							    .units = hyperv ? FOREIGN_CPU_HYPERV : FOREIGN_CPU_MHZ });
+	else
+		allocation_read(ovf, item, "CPU");
+	return r;
+}
+
 static int memory_read(const struct ovf *ovf, const xmlNode *item)
 {
 	const char *units = item_text(ovf, item, "AllocationUnits");
@@ -164,9 +180,7 @@ static int item_read(const struct ovf *ovf, const xmlNode *item)
 
 	switch (type) {
 	case ITEM_CPU:
-		allocation_read(ovf, item, "CPU");
-		return foreign_number(ovf->vm, "number of vCPUs",
-				      item_text(ovf, item, "VirtualQuantity"), "", &ovf->vm->cpus);
+		return cpu_read(ovf, item);
 	case ITEM_MEMORY:
 		allocation_read(ovf, item, "memory");
 		return memory_read(ovf, item);

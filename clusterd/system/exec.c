@@ -250,6 +250,21 @@ void cd_exec_memory_raise(const char *name, uint64_t bytes)
 		cgroup_limit(cgroup, CD_UNAPPLIED_MEMORY_MAX, bytes);
 }
 
+/* In the delegated cgroup only our own compete, so the scale can be finer than the kernel's default. */
+unsigned cd_exec_cpu_weight(void)
+{
+	return cd_exec_has_units() ? 1000 : 100;
+}
+
+static void cgroup_weigh(const char *cgroup)
+{
+	char path[900], weight[16];
+
+	snprintf(path, sizeof(path), "%s/cpu.weight", cgroup);
+	snprintf(weight, sizeof(weight), "%u", cd_exec_cpu_weight());
+	(void)cl_attribute_write(path, weight);
+}
+
 /*
  * An fd of its cgroup.procs, or -errno.  Best effort: a host without cgroup v2 or without delegation
  * loses the accounting, the limits and a witness of what runs.
@@ -266,6 +281,7 @@ static int cgroup_open(const struct cd_exec *e)
 		return -errno;
 	cgroup_limit(path, CD_UNAPPLIED_MEMORY_MAX, e->memory_max_bytes);
 	cgroup_limit(path, CD_UNAPPLIED_TASKS_MAX, e->tasks_max);
+	cgroup_weigh(path);
 	strcat(path, "/cgroup.procs");
 	rc = open(path, O_WRONLY | O_CLOEXEC);
 	return rc < 0 ? -errno : rc;

@@ -56,6 +56,11 @@ int cd_exec_unit(const char *verb, const char *unit, char *error, size_t cap_byt
 /* Folder of the cgroup of that name: 0, -EOPNOTSUPP (this node has no cgroup v2) or -errno. */
 int cd_exec_cgroup_path(const char *name, char *out, size_t cap_bytes);
 
+/* The cpu.weight of a new cgroup, and the maximum for a VM's. */
+unsigned cd_exec_cpu_weight(void);
+/* The threaded cgroup for a VM's vCPUs, within the VM's own. */
+#define CD_CGROUP_VCPUS "vcpus"
+
 /* Raises the memory limit of that cgroup, if it has a lower one.  Best effort, as the limit itself. */
 void cd_exec_memory_raise(const char *name, uint64_t bytes);
 

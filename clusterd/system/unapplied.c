@@ -11,6 +11,8 @@ static const char *const names[CD_UNAPPLIED_KINDS] = {
 	[CD_UNAPPLIED_MEMORY_MAX] = "the memory limit (memory.max)",
 	[CD_UNAPPLIED_TASKS_MAX] = "the process limit (pids.max)",
 	[CD_UNAPPLIED_OOM_SCORE] = "the OOM score",
+	[CD_UNAPPLIED_CPU] = "the CPU weight, reservation or limit (cgroup v2, cpu controller)",
+	[CD_UNAPPLIED_AFFINITY] = "the NUMA binding (CPU affinity)",
 };
 static atomic_int outcomes[CD_UNAPPLIED_KINDS];
 

@@ -13,6 +13,8 @@ enum cd_unapplied {
 	CD_UNAPPLIED_MEMORY_MAX,
 	CD_UNAPPLIED_TASKS_MAX,
 	CD_UNAPPLIED_OOM_SCORE,
+	CD_UNAPPLIED_CPU, /* this and the rest are reported also without the systemd units */
+	CD_UNAPPLIED_AFFINITY,
 	CD_UNAPPLIED_KINDS,
 };
 

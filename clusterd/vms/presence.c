@@ -250,8 +250,13 @@ int cd_presence_forget(const char *name)
 
 	if (rc != 0)
 		return rc > 0 ? -EBUSY : rc;
-	if (record.cgroup[0])
+	if (record.cgroup[0]) {
+		char vcpus[CD_PATH_MAX + 16];
+
+		snprintf(vcpus, sizeof(vcpus), "%s/" CD_CGROUP_VCPUS, record.cgroup);
+		(void)rmdir(vcpus);
 		(void)rmdir(record.cgroup);
+	}
 	lock_path(name, path);
 	return unlink(path) < 0 && errno != ENOENT ? -errno : 0;
 }

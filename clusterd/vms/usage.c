@@ -2,7 +2,6 @@
 /* What VMs use; see usage.h. */
 #include "clusterd/vms/usage.h"
 
-#include <dirent.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -10,6 +9,9 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "clusterd/cpu/cgroup.h"
+#include "clusterd/cpu/numa.h"
+#include "clusterd/cpu/threads.h"
 #include "clusterd/host/host.h"
 #include "clusterd/system/exec.h"
 #include "clusterd/system/node_file.h"
@@ -18,9 +20,6 @@
 #include "common/cl_cleanup.h"
 #include "common/cl_meters.h"
 #include "common/cl_time.h"
-
-#define THREADS_MAX 64u	       /* of a vmm that are looked at */
-#define VCPU	    "vmm-vcpu" /* how the vmm names their threads */
 
 struct cd_usage {
 	char node[CL_NAME_MAX];
@@ -64,20 +63,6 @@ struct cd_usage *cd_usage_ask(const struct cd *cd)
 
 /* ---- the kernel's figures ------------------------------------------------------------------- */
 
-/* The vmm itself, whoever started it; 0: there is none. */
-static pid_t vmm_pid(const char *vm)
-{
-	CL_CLEANUP_FREE char *text = NULL;
-	char path[CD_PATH_MAX];
-	pid_t pid;
-
-	cd_path(path, sizeof(path), CD_DIR_RUN, "vm/%s/vmm.pid", vm);
-	if (cd_file_read(path, 32, &text, NULL) < 0)
-		return 0;
-	pid = (pid_t)strtol(text, NULL, 10);
-	return cd_exec_look(pid, "vmm") == 1 ? pid : 0;
-}
-
 /* With its threads that have ended. */
 static json_t *cpu_us(pid_t pid)
 {
@@ -101,42 +86,19 @@ static json_t *resident(pid_t pid)
 	return json_integer((json_int_t)pages * sysconf(_SC_PAGESIZE));
 }
 
-/* How long a thread of that name was ready and had no processor; false: it is none, or that is not known. */
-static bool waited_ns(pid_t pid, pid_t thread, uint64_t *ret_ns)
-{
-	CL_CLEANUP_FREE char *name = NULL, *text = NULL;
-	char path[64];
-
-	snprintf(path, sizeof(path), "/proc/%d/task/%d/comm", pid, thread);
-	if (cd_file_read(path, 64, &name, NULL) < 0 || strncmp(name, VCPU, strlen(VCPU)) != 0)
-		return false;
-	snprintf(path, sizeof(path), "/proc/%d/task/%d/schedstat", pid, thread);
-	return cd_file_read(path, 128, &text, NULL) == 0 && sscanf(text, "%*u %" SCNu64, ret_ns) == 1;
-}
-
 /* What the guest would call stolen: virtual processors that could run and did not. */
 static json_t *steal_us(pid_t pid)
 {
-	char dir[64];
-	uint64_t sum_ns = 0, ns;
-	struct dirent *entry;
-	unsigned looked = 0;
+	struct cd_threads threads;
+	uint64_t sum_ns = 0, run_ns, wait_ns;
 	bool any = false;
-	DIR *list;
 
-	snprintf(dir, sizeof(dir), "/proc/%d/task", pid);
-	list = opendir(dir);
-	while (list && looked < THREADS_MAX && (entry = readdir(list))) {
-		if (entry->d_name[0] == '.')
-			continue;
-		looked++;
-		if (waited_ns(pid, (pid_t)atoi(entry->d_name), &ns)) {
-			sum_ns += ns;
+	cd_threads_read(pid, &threads);
+	for (unsigned i = 0; i < CL_VM_CPUS_MAX; i++)
+		if (threads.vcpus[i] && cd_thread_times(threads.vcpus[i], &run_ns, &wait_ns)) {
+			sum_ns += wait_ns;
 			any = true;
 		}
-	}
-	if (list)
-		closedir(list);
 	return any ? json_integer((json_int_t)(sum_ns / 1000u)) : json_null();
 }
 
@@ -236,11 +198,13 @@ static void devices_read(const struct here *vm, bool there, bool summed, json_t 
 /* Without a process it is about to start, or has just ended. */
 static json_t *vm_read(const struct here *vm, bool summed)
 {
-	pid_t pid = vmm_pid(vm->name);
+	pid_t pid = cd_vmm_pid(vm->name);
 	json_t *out = json_pack("{s:s s:I s:i s:I s:o s:o s:o}", "name", vm->name, "generation", (json_int_t)vm->generation, "cpus",
 				(int)vm->cpus, "memory", (json_int_t)vm->memory_bytes, "resident", pid ? resident(pid) : json_null(),
 				"cpu_us", pid ? cpu_us(pid) : json_null(), "steal_us", pid ? steal_us(pid) : json_null());
 
+	json_object_set_new(out, "throttled_us", known(pid, cd_cgroup_throttled_us(vm->name)));
+	json_object_set_new(out, "numa", pid ? cd_numa_json(vm->name) : json_null());
 	devices_read(vm, pid != 0, summed, out);
 	return out;
 }

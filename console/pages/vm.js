@@ -2,6 +2,7 @@
 // One virtual machine: start, stop, move, its serial console, and why it is as it is.
 import { mayChange, mayOperate } from "/api.js";
 import { checkpoints } from "/checkpoints.js";
+import { cpuFacts } from "/cpu.js";
 import { devices, vmForm } from "/devices.js";
 import { h } from "/dom.js";
 import { eventList, eventsOf } from "/events.js";
@@ -140,6 +141,7 @@ function summary(s, vm, live, redraw) {
         ...guestFacts(vm, redraw),
         vm.firmware ? ["Firmware", vm.firmware.toUpperCase()] : ["Kernel", h("code", null, `${vm.kernel} ${vm.append}`)],
         ["CPU model", `${vm.processor || "not running"}${vm.policy.cpu ? `, configured: ${vm.policy.cpu}` : ""}`],
+        ...cpuFacts(vm),
         ["Policy", policyWords(vm.policy)],
       ]))),
     section("Events", "events", eventList(eventsOf(live.events, "vm", vm.name), "No recent events.")),

@@ -146,6 +146,15 @@ deploy_build() {  # deploy_build NODE...: they run what was built, also after a 
 	done
 }
 
+units_install() {  # units_install NODE...: the staged files on nodes with systemd, without a package
+	local node
+	for node in "$@"; do
+		tar -C "${LAB_STAGE:-$BUILD_DIR/lab/stage}" -c . | on "$node" tar -C / -x --no-overwrite-dir || fail "the installation"
+		on "$node" sh -c 'systemd-tmpfiles --create holdfast.conf && systemctl daemon-reload && systemctl start clusterd' || fail "clusterd"
+		wait_for 120 "clusterd runs on $node" on "$node" sh -c "$UNCONFIGURED"
+	done
+}
+
 all_up() {  # all_up N, as seen from $2
 	ctl "$2" node list --json 2> /dev/null | jq -e --argjson n "$1" '[.nodes[] | select(.state == "up")] | length == $n' > /dev/null
 }

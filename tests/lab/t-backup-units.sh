@@ -8,9 +8,7 @@
 trap '[ $? = 0 ] || on n1 journalctl --no-pager -n 60; "$LAB" down; rm -rf "$W"' EXIT
 
 lab up --nodes 1 --luns 1 --memory 3G --init systemd --package libguestfs-xfs || fail "up"
-tar -C "$LAB_STAGE" -c . | on n1 tar -C / -x --no-overwrite-dir || fail "the installation"
-on n1 sh -c 'systemd-tmpfiles --create holdfast.conf && systemctl daemon-reload && systemctl start clusterd' || fail "clusterd"
-wait_for 120 "clusterd runs" on n1 sh -c "$UNCONFIGURED"
+units_install n1
 cluster_make n1
 volume_make
 push n1 "$BUILD_DIR/tests/operations/agent.bzImage" /srv/kernel || fail push

@@ -67,7 +67,7 @@ third_party() {
 	libxml/*) ret='fencing/agent/*_xml.c services/agent/*_xml.c clusterd/import/*_xml.[ch] protect/*_xml.c' ;;
 	jansson.h)
 		# what the pure parts of clusterd (core, log, replica) and of the others may not see
-		ret='common/* clusterd/access/sessions.h clusterd/admission/* clusterd/balance/* clusterd/config/* clusterd/ctl/* clusterd/effects/*
+		ret='common/* clusterd/access/sessions.h clusterd/admission/* clusterd/balance/* clusterd/config/* clusterd/cpu/* clusterd/ctl/* clusterd/effects/*
 			clusterd/health/* clusterd/iscsi/* clusterd/history/* clusterd/host/* clusterd/import/*main.c clusterd/import/records.[ch] clusterd/import/disks/source_qemu.c clusterd/network/* clusterd/notices/* clusterd/protect/* protect/* clusterd/requests/* clusterd/system/* clusterd/tasks/* clusterd/validate/* clusterd/vms/* clusterd/volumes/* clusterd/worker/*
 			csv/lanes.h csv/multipath.h csv/space.h csv/lock_report.h csv/writeback.h csv/disk/disk.h csv/disk/diskjournal.h csv/owner/owner.h scsi3pr/tool_*.h vmm/vm_config.c vmm/config/* images/tool/* fencing/ask_json.c fencing/agent/main.c console/*'
 		;;
@@ -85,22 +85,22 @@ room_may() {
 	replica) ret='core log pulse' ;;
 	system) ret='core' ;;
 	iscsi | shares) ret='system' ;;
-	import) ret='system worker' ;;
+	import) ret='core system worker' ;;
 	config | corosync | worker) ret='core system' ;;
 	store) ret='core replica system' ;;
 	daemon.h) ret='system' ;;
 	host) ret='core replica system store corosync daemon.h' ;;
-	network | tasks) ret='core system daemon.h host' ;;
+	cpu | network | tasks) ret='core system daemon.h host' ;;
 	failover) ret='core system corosync pulse daemon.h host' ;;
-	health) ret='core system daemon.h host iscsi' ;;
-	vms) ret='core system daemon.h host network' ;;
+	health) ret='core system daemon.h host iscsi cpu' ;;
+	vms) ret='core system daemon.h host network cpu' ;;
 	volumes) ret='shares core system daemon.h host vms' ;;
 	validate) ret='failover health network shares access core system corosync daemon.h host vms volumes' ;;
 	admission) ret='core system corosync daemon.h host vms volumes validate' ;;
 	notices) ret='core system daemon.h host vms admission protect' ;;
 	balance) ret='core system daemon.h host vms admission' ;;
 	history) ret='core system daemon.h host vms balance' ;;
-	effects) ret='health network shares core replica system corosync daemon.h host vms volumes admission' ;;
+	effects) ret='cpu health network shares core replica system corosync daemon.h host vms volumes admission' ;;
 	access) ret='core system daemon.h host' ;;
 	files) ret='core system daemon.h host access' ;;
 	protect) ret='core system worker config daemon.h host tasks vms volumes admission' ;;

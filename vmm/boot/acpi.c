@@ -251,16 +251,12 @@ static size_t madt_build(uint8_t *t, const struct vmm_acpi_machine *m)
 #define SLIT_HEAD	 44u
 #define DISTANCE_HERE	 10u
 #define DISTANCE_THERE	 20u
-#define NODE_ALIGN_BYTES (2ull << 20)
 
 _Static_assert(VMM_NODES_MAX * 2 * SRAT_MEMORY + CL_VM_CPUS_MAX * SRAT_CPU + SRAT_HEAD < NODE_TABLES_CAP, "room for the nodes");
 
-/* Where the memory of that node begins, in bytes of all RAM: equal parts, of whole huge pages. */
 static uint64_t node_begins(const struct vmm_acpi_machine *m, unsigned node)
 {
-	uint64_t all = m->low_bytes + m->high_bytes;
-
-	return node >= m->topology.nodes ? all : all / m->topology.nodes * node / NODE_ALIGN_BYTES * NODE_ALIGN_BYTES;
+	return vmm_topology_node_begins(&m->topology, m->low_bytes + m->high_bytes, node);
 }
 
 static size_t srat_memory(uint8_t *e, unsigned node, uint64_t gpa, uint64_t len_bytes)

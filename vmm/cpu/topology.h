@@ -7,6 +7,7 @@
 #define VMM_TOPOLOGY_H
 
 #include <stdbool.h>
+#include <stdint.h>
 
 #define VMM_NODES_MAX 8u
 
@@ -47,6 +48,14 @@ static inline unsigned vmm_topology_shift(const struct vmm_topology *t)
 static inline unsigned vmm_topology_node(const struct vmm_topology *t, unsigned cpu)
 {
 	return cpu / (t->cpus / t->nodes);
+}
+
+/* Where the memory of that node begins, in bytes of all RAM: equal parts, of whole huge pages. */
+static inline uint64_t vmm_topology_node_begins(const struct vmm_topology *t, uint64_t ram_bytes, unsigned node)
+{
+	const uint64_t align_bytes = 2u << 20;
+
+	return node >= t->nodes ? ram_bytes : ram_bytes / t->nodes * node / align_bytes * align_bytes;
 }
 
 static inline unsigned vmm_topology_apic(const struct vmm_topology *t, unsigned cpu)

@@ -2,6 +2,7 @@
 /* Details of `why`: node by node why a VM fits nowhere, and what a draining node still has.  Decides nothing. */
 #include "clusterd/core/internal.h"
 #include "clusterd/core/tolerance/tolerance.h"
+#include "clusterd/core/vm/cpu_reservation.h"
 #include "clusterd/core/vm/place.h"
 #include "clusterd/core/vm/processor.h"
 #include "clusterd/core/vm/disk_size.h"
@@ -61,6 +62,9 @@ static void add_verdict(struct core_text *t, const struct core_state *st, const 
 		add_need(t, "", v->need, " vCPUs are needed, ", v->have, " are free at ");
 		core_text_u64(t, st->settings.overcommit);
 		core_text_add(t, " per host CPU");
+		break;
+	case CORE_FIT_RESERVATION:
+		add_need(t, "the CPU reservation needs ", v->need, "% of a host CPU, ", v->have, "% are unreserved");
 		break;
 	case CORE_FIT_COUNT:
 		add_need(t, "the node has ", v->have, " VMs, the maximum per node is ", v->have, "");
@@ -152,6 +156,22 @@ static void add_tolerance(struct core_text *t, const struct core_state *st, cons
 	core_text_add(t, ".\n");
 }
 
+static void add_reservation(struct core_text *t, const struct core_state *st, const struct core_vm *vm)
+{
+	const struct core_node *n = &st->nodes[vm->node];
+	struct core_room room;
+
+	if (!vm->policy.cpu_reservation || !vm->copies)
+		return;
+	core_room_fill(st, &room);
+	if (room.reserved[vm->node] <= core_cpu_reservable(n))
+		return;
+	core_text_add(t, "  The CPU reservation is not guaranteed: node ");
+	core_text_add(t, n->name);
+	add_need(t, " has reservations of ", room.reserved[vm->node], "% of a host CPU and capacity for ", core_cpu_reservable(n),
+		 "%; migrate a VM or lower a reservation.\n");
+}
+
 void core_explain_vm(struct core_text *t, const struct core_state *st, const struct core_vm *vm)
 {
 	struct core_verdict verdict;
@@ -160,6 +180,7 @@ void core_explain_vm(struct core_text *t, const struct core_state *st, const str
 
 	add_tolerance(t, st, vm);
 	add_home(t, st, vm);
+	add_reservation(t, st, vm);
 	if (vm->cause.reason != CORE_WHY_VM_NO_ROOM && vm->cause.reason != CORE_WHY_DRAIN_NO_TARGET)
 		return;
 	core_room_fill(st, &room);

@@ -386,3 +386,4 @@ CORE_WHY(STANDBY_NO_QUORUM, "unprotected: the loss of a standby's node would end
 CORE_WHY(VM_RESET_LOOP, "the guest on node %n is in a reset loop (%w); its boots are delayed")
 CORE_WHY(VM_NO_BOOT_DEVICE, "the guest on node %n has no boot device: %w")
 CORE_WHY(VM_BOOTED, "the guest on node %n has booted")
+CORE_WHY(VM_UNRESERVED, "no node has capacity for the CPU reservation, so the VM starts regardless: node %n has reservations of %1 per cent of a host CPU, and capacity for %2")

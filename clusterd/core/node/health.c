@@ -41,6 +41,7 @@ void core_op_node_health(struct core_state *st, const struct core_command *cmd,
 		CORE_REFUSE(ans, INVALID, "a version has only digits, lowercase letters and . + ~");
 	core_str_copy(n->version, sizeof(n->version), cmd->name);
 	n->memory_mib = cmd->memory_mib;
+	n->numa_nodes = cmd->level;
 	if (core_str_equal(n->warning, cmd->text))
 		return;
 	core_str_copy(n->warning, sizeof(n->warning), cmd->text);

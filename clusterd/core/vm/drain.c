@@ -47,6 +47,8 @@ static uint32_t again_ms(const struct core_state *st, const struct core_node *n)
 static uint8_t place(const struct core_state *st, struct core_room *room, const struct core_vm *vm, core_nodes except, uint8_t rung)
 {
 	room->boots = rung == CORE_RUNG_SHUTDOWN;
+	if (st->nodes[vm->node].shutdown) /* a VM that stays would be stopped */
+		return core_room_rescue(st, room, core_vm_index(st, vm), except);
 	return core_room_place(st, room, core_vm_index(st, vm), except);
 }
 

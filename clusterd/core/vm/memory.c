@@ -45,7 +45,7 @@ uint8_t core_memory_place(const struct core_state *st, struct core_room *room, c
 	if (!from || from > st->now_ms)
 		return 0;
 	core_room_size(st, room, core_vm_index(st, vm), core_memory_min(vm));
-	return core_room_place(st, room, core_vm_index(st, vm), 0);
+	return core_room_rescue(st, room, core_vm_index(st, vm), 0);
 }
 
 /*
@@ -59,6 +59,7 @@ static bool restarts_fit(const struct core_state *st, const struct core_vm *vm, 
 	struct core_room room;
 
 	core_room_fill(st, &room);
+	room.unreserved = true; /* only memory is in question */
 	core_room_size(st, &room, core_vm_index(st, vm), mib);
 	if (core_room_waits(st, &room))
 		return false;

@@ -37,10 +37,14 @@ static uint8_t quick_place(const struct core_state *st, const struct core_vm *vm
 	if (m->target && core_room_judge(st, &room, index, m->target, &verdict))
 		return m->target;
 	node = core_room_place(st, &room, index, 0);
-	if (node || !core_node_ok(st, m->source))
+	if (node)
 		return node;
-	room.up |= CORE_NODE_BIT(m->source);
-	return core_room_judge(st, &room, index, m->source, &verdict) ? m->source : 0;
+	room.unreserved = true; /* the guest is saved, and must continue somewhere */
+	if (core_node_ok(st, m->source))
+		room.up |= CORE_NODE_BIT(m->source);
+	if (core_node_ok(st, m->source) && core_room_judge(st, &room, index, m->source, &verdict))
+		return m->source;
+	return core_room_place(st, &room, index, 0);
 }
 
 /* The image may have been used, or cannot be: a fresh boot. */

@@ -134,7 +134,7 @@ static bool can_boot_elsewhere(const struct core_state *st, const struct core_vm
 
 	core_room_fill(st, &room);
 	room.boots = true;
-	return core_room_place(st, &room, core_vm_index(st, vm), CORE_NODE_BIT(vm->node)) != 0;
+	return core_room_rescue(st, &room, core_vm_index(st, vm), CORE_NODE_BIT(vm->node)) != 0;
 }
 
 void core_pause_drain(struct core_state *st, struct core_node *n)

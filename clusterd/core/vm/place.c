@@ -3,8 +3,10 @@
  * Placement.  A node can take a VM if it is up, a possible owner, has all its volumes attached,
  * has the processor features that the VM needs (processor.c), and has the memory and the CPUs: memory is never overcommitted, CPUs by the cluster's factor
  * (vCPUs of all VMs there <= CPUs x factor, and one VM's vCPUs <= that, too).  Of those that can: fewest VMs
- * of its anti-affinity group, then most of its affinity group, then the earliest among its preferred owners, then the most room left (the
+ * of its anti-affinity group, then most of its affinity group, then the earliest among its preferred owners, then one
+ * whose NUMA nodes are large enough for the whole VM, then the most room left (the
  * smaller share of memory and CPUs that would be free), then the lowest id.
+ * CPU reservations: cpu_reservation.h.
  *
  * A VM counts on every node where a process of it may be, and on the one that it
  * is being saved for.  All nodes' use comes from one pass over the VMs.
@@ -13,6 +15,7 @@
 #include "clusterd/core/capacity/idle.h"
 #include "clusterd/core/internal.h"
 #include "clusterd/core/tolerance/tolerance.h"
+#include "clusterd/core/vm/cpu_reservation.h"
 #include "clusterd/core/vm/processor.h"
 #include "clusterd/core/vm/disk_size.h"
 
@@ -44,6 +47,7 @@ struct core_vm_summary core_vm_summarize(const struct core_state *st, const stru
 	if (vm->state == CORE_VM_UNUSED)
 		return (struct core_vm_summary){ 0 };
 	return (struct core_vm_summary){ .memory_mib = core_memory_mib(vm) + overhead_mib(st, vm), .cpus = vm->config.cpus, .at = vm_nodes(vm), .used = 1,
+					 .cpu_reservation = vm->policy.cpu_reservation,
 					 .groups = { group_hash(vm->policy.apart), group_hash(vm->policy.together) } };
 }
 
@@ -61,6 +65,7 @@ static void count(struct core_room *room, uint16_t vm, core_nodes nodes, bool ad
 
 		room->mib[id] += sign * room->need[vm];
 		room->cpus[id] += sign * room->vcpus[vm];
+		room->reserved[id] += sign * room->reservations[vm];
 		room->vms[id] = (uint16_t)(room->vms[id] + sign);
 	}
 }
@@ -71,9 +76,9 @@ void core_room_fill(const struct core_state *st, struct core_room *room)
 	uint8_t id;
 
 	room->up = 0;
-	room->boots = false;
+	room->boots = room->unreserved = false;
 	for (id = 0; id <= CL_NODES_MAX; id++) {
-		room->mib[id] = room->cpus[id] = room->vms[id] = 0;
+		room->mib[id] = room->cpus[id] = room->reserved[id] = room->vms[id] = 0;
 		if (core_node_up(st, id))
 			room->up |= CORE_NODE_BIT(id);
 	}
@@ -86,7 +91,8 @@ void core_room_fill(const struct core_state *st, struct core_room *room)
 
 		room->at[i] = vm.at;
 		room->need[i] = vm.memory_mib;
-		room->vcpus[i] = (uint16_t)vm.cpus;
+		room->vcpus[i] = vm.cpus;
+		room->reservations[i] = vm.cpu_reservation;
 		count(room, i, vm.at, true);
 		for (unsigned kind = APART; kind <= TOGETHER; kind++) {
 			uint16_t *first = &room->group_first[kind][vm.groups[kind] & (room->buckets - 1)];
@@ -104,6 +110,7 @@ void core_room_copy(const struct core_state *st, struct core_room *to, const str
 	memcpy(to, from, offsetof(struct core_room, at) + st->vm_count * sizeof(to->at[0]));
 	memcpy(to->need, from->need, st->vm_count * sizeof(to->need[0]));
 	memcpy(to->vcpus, from->vcpus, st->vm_count * sizeof(to->vcpus[0]));
+	memcpy(to->reservations, from->reservations, st->vm_count * sizeof(to->reservations[0]));
 	for (unsigned kind = APART; kind <= TOGETHER; kind++) {
 		memcpy(to->group_first[kind], from->group_first[kind], from->buckets * sizeof(uint16_t));
 		memcpy(to->group_next[kind], from->group_next[kind], st->vm_count * sizeof(uint16_t));
@@ -142,6 +149,7 @@ void core_room_put(const struct core_state *st, struct core_room *room, uint16_t
 	count(room, vm, room->at[vm], false);
 	room->at[vm] = nodes;
 	room->vcpus[vm] = st->vms[vm].config.cpus;
+	room->reservations[vm] = st->vms[vm].policy.cpu_reservation;
 	count(room, vm, nodes, true);
 }
 
@@ -238,6 +246,11 @@ bool core_room_judge(const struct core_state *st, const struct core_room *room, 
 		return verdict(out, CORE_FIT_PROCESSOR, CORE_NONE, 0, 0);
 	if (mates_at(st, room, vm, node, &mate, &hard) && hard && !CORE_MUTANT(40))
 		return verdict(out, CORE_FIT_APART, mate, 0, 0);
+	/* A VM that is there has been admitted.  Pacemaker's failovers look like any other start. */
+	if (!self && !room->unreserved && vm->policy.manager == CORE_MANAGER_CLUSTER &&
+	    vm->policy.cpu_reservation > core_cpu_unreserved(n, room->reserved[node]))
+		return verdict(out, CORE_FIT_RESERVATION, CORE_NONE, vm->policy.cpu_reservation,
+			       core_cpu_unreserved(n, room->reserved[node]));
 	return verdict(out, CORE_FIT_OK, CORE_NONE, 0, 0);
 }
 
@@ -267,6 +280,13 @@ static unsigned preferred_rank(const struct core_vm *vm, uint8_t node)
 	return vm->policy.preferred[i < CL_NODES_MAX ? i : 0] == node ? i : CL_NODES_MAX;
 }
 
+/* By size alone: only the node knows how full each of its NUMA nodes is. */
+static bool spans_numa_nodes(const struct core_vm *vm, uint32_t mib, const struct core_node *n)
+{
+	return !vm->policy.numa_unbound && n->numa_nodes > 1 &&
+	       (vm->config.cpus > n->cpus / n->numa_nodes || mib > n->memory_mib / n->numa_nodes);
+}
+
 uint8_t core_room_place(const struct core_state *st, const struct core_room *room, uint16_t index,
 			core_nodes except)
 {
@@ -274,13 +294,14 @@ uint8_t core_room_place(const struct core_state *st, const struct core_room *roo
 	unsigned best_mates = 0, best_friends = 0, best_rank = 0;
 	uint32_t best_left = 0;
 	uint8_t id, best = 0;
+	bool best_spans = false;
 
 	for (id = 1; id <= CL_NODES_MAX; id++) {
 		struct core_verdict v;
 		unsigned mates, friends, rank;
 		uint16_t mate;
 		uint32_t left;
-		bool hard;
+		bool hard, spans;
 
 		if ((except & CORE_NODE_BIT(id)) || !core_room_judge(st, room, index, id, &v))
 			continue;
@@ -288,18 +309,33 @@ uint8_t core_room_place(const struct core_state *st, const struct core_room *roo
 		friends = friends_at(st, room, vm, id);
 		rank = preferred_rank(vm, id);
 		left = room_left(st, room, index, id);
+		spans = spans_numa_nodes(vm, room->need[index], &st->nodes[id]);
 		if (best && (mates != best_mates     ? mates > best_mates :
 			     friends != best_friends ? friends < best_friends :
 			     rank != best_rank	     ? rank > best_rank :
+			     spans != best_spans     ? spans :
 						       left <= best_left))
 			continue;
 		best = id;
 		best_mates = mates;
 		best_friends = friends;
 		best_rank = rank;
+		best_spans = spans;
 		best_left = left;
 	}
 	return best;
+}
+
+uint8_t core_room_rescue(const struct core_state *st, struct core_room *room, uint16_t index, core_nodes except)
+{
+	uint8_t node = core_room_place(st, room, index, except);
+
+	if (node || !st->vms[index].policy.cpu_reservation)
+		return node;
+	room->unreserved = true;
+	node = core_room_place(st, room, index, except);
+	room->unreserved = false;
+	return node;
 }
 
 bool core_room_worse(const struct core_state *st, const struct core_room *room, uint16_t index, uint8_t from, uint8_t to)

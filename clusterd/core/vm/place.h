@@ -20,6 +20,7 @@ enum core_fit {
 	CORE_FIT_NETWORK,  /* index: a NIC whose network works better on another node */
 	CORE_FIT_PCI,	   /* index: a pool without enough free devices there */
 	CORE_FIT_PROCESSOR, /* its processors lack features that the VM needs */
+	CORE_FIT_RESERVATION, /* need, have: per cent of one CPU */
 };
 
 struct core_verdict {
@@ -34,13 +35,16 @@ struct core_verdict {
 struct core_room {
 	core_nodes up; /* nodes that take VMs */
 	bool boots;    /* VMs are placed to boot anew, not to go on elsewhere */
+	bool unreserved; /* a CPU reservation need not fit */
 	uint32_t mib[CL_NODES_MAX + 1];
 	uint32_t cpus[CL_NODES_MAX + 1];
+	uint32_t reserved[CL_NODES_MAX + 1]; /* per cent of one CPU */
 	uint16_t vms[CL_NODES_MAX + 1];
 	uint16_t buckets; /* in use, of group_first; a power of two */
 	core_nodes at[CORE_VMS_MAX]; /* where each VM is, or is about to be */
 	uint32_t need[CORE_VMS_MAX]; /* MiB that it counts there */
 	uint16_t vcpus[CORE_VMS_MAX];
+	uint16_t reservations[CORE_VMS_MAX];
 	/* VMs by the hash of their anti-affinity and their affinity group, in rising order; CORE_NONE ends a list. */
 	uint16_t group_first[2][CORE_GROUP_BUCKETS];
 	uint16_t group_next[2][CORE_VMS_MAX];
@@ -83,6 +87,8 @@ bool core_room_judge(const struct core_state *st, const struct core_room *room, 
 /* The best node that can, none of except; or 0. */
 uint8_t core_room_place(const struct core_state *st, const struct core_room *room, uint16_t vm,
 			core_nodes except);
+/* The same for a VM that must run somewhere: if its CPU reservation fits nowhere, the best node regardless. */
+uint8_t core_room_rescue(const struct core_state *st, struct core_room *room, uint16_t vm, core_nodes except);
 
 /* Its policy wishes for from rather than to: of the VMs to be apart from, of those to be with, of its preferred owners. */
 bool core_room_worse(const struct core_state *st, const struct core_room *room, uint16_t vm, uint8_t from, uint8_t to);

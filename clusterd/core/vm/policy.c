@@ -6,6 +6,7 @@
  */
 #include "clusterd/core/internal.h"
 #include "clusterd/core/tolerance/tolerance.h"
+#include "clusterd/core/vm/cpu_reservation.h"
 #include "clusterd/core/vm/place.h"
 #include "clusterd/core/vm/settings/field.h"
 #include "clusterd/core/vm/settings/pending.h"
@@ -64,6 +65,8 @@ static const char *policy_wrong(const struct core_state *st, const struct core_v
 		return ": a preferred node is not among the possible nodes";
 	if (p->memory_min_mib && p->memory_max_mib && p->memory_min_mib > p->memory_max_mib)
 		return ": the minimum memory is larger than the maximum";
+	if (p->cpu_limit && p->cpu_reservation > p->cpu_limit)
+		return ": the CPU reservation is larger than the CPU limit";
 	if (p->check[0] && !p->agent)
 		return ": a service check needs the guest agent: --guest-agent on, or --service-check none";
 	return NULL;
@@ -153,6 +156,8 @@ int core_policy_take(const struct core_state *st, struct core_vm_policy *policy,
 		return -EINVAL;
 	}
 	core_tolerance_check(vm, &merged, cmd, ans);
+	if (!ans->err && vm)
+		core_cpu_reservation_check(st, vm, merged.cpu_reservation, ans);
 	if (ans->err)
 		return -EINVAL;
 	*policy = merged;

@@ -72,6 +72,15 @@ enum core_rung {
 #define CORE_BALANCE_GAIN     1u /* a VM has few processors, and a node may have many */
 #define CORE_BALANCE_HOLD_S   600u
 #define CORE_BALANCE_REST_S   3600u
+#define CORE_CPU_WEIGHT	      100u
+#define CORE_CPU_WEIGHT_MAX   10000u
+#define CORE_CPU_LIMIT_MIN    5u /* per cent of one host CPU, as the next */
+#define CORE_CPU_PERCENT_MAX  (CL_VM_CPUS_MAX * 100u)
+
+#define CORE_SET_CPU_WEIGHT	 (1ull << 40)
+#define CORE_SET_CPU_RESERVATION (1ull << 41)
+#define CORE_SET_CPU_LIMIT	 (1ull << 42)
+#define CORE_SET_NUMA_BINDING	 (1ull << 43)
 
 /* What becomes of a VM whose guest's kernel panicked. */
 enum core_panic {
@@ -111,6 +120,9 @@ struct core_vm_policy {
 	bool netboot;			 /* its firmware tries the first network first, from its next start on */
 	uint8_t scsi;			 /* enum core_bus of its disks, from its next start on */
 	uint8_t tolerance; /* enum core_tolerance; from CORE_LEVEL_R4 on */
+	uint16_t cpu_weight; /* of each vCPU; this and the next three from CORE_LEVEL_R5 on */
+	uint16_t cpu_reservation, cpu_limit; /* per cent of one host CPU; 0: none */
+	bool numa_unbound;
 	char check[CL_NAME_MAX];	 /* restarted when this unit of systemd in its guest has failed; "": none */
 	char description[1024];
 	char tags[256];

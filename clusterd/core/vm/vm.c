@@ -19,6 +19,7 @@
 #include "clusterd/core/protect/instant.h"
 #include "clusterd/core/protect/arrival.h"
 #include "clusterd/core/tolerance/tolerance.h"
+#include "clusterd/core/vm/cpu_reservation.h"
 #include "clusterd/core/vm/ops/ops.h"
 #include "clusterd/core/vm/machine_type.h"
 #include "clusterd/core/vm/place.h"
@@ -42,7 +43,7 @@ static uint8_t pacemaker_place(const struct core_state *st, const struct core_ro
 }
 
 /* Where it starts: what the operator said, else the best, rather not where it failed. */
-static uint8_t start_place(const struct core_state *st, const struct core_room *room, const struct core_vm *vm,
+static uint8_t start_place(const struct core_state *st, struct core_room *room, const struct core_vm *vm,
 			   enum core_reason *ret_why)
 {
 	uint16_t index = core_vm_index(st, vm);
@@ -56,8 +57,9 @@ static uint8_t start_place(const struct core_state *st, const struct core_room *
 		return vm->prefer;
 	if (vm->avoid)
 		node = core_room_place(st, room, index, CORE_NODE_BIT(vm->avoid));
+	/* Only an operator's start waits for its CPU reservation.  A reboot has a job too, but also a node. */
 	if (!node)
-		node = core_room_place(st, room, index, 0);
+		node = vm->job && !vm->prefer ? core_room_place(st, room, index, 0) : core_room_rescue(st, room, index, 0);
 	*ret_why = core_place_preferred(vm, node) ? CORE_WHY_VM_PLACED_PREFERRED : CORE_WHY_VM_PLACED;
 	return node;
 }
@@ -179,6 +181,7 @@ static void start_reconcile(struct core_state *st, struct core_pass *pass, uint1
 		    core_cause(why, node, vm->generation,
 			       why == CORE_WHY_VM_PAGED ? vm->config.memory_mib - vm->grant_mib :
 							  st->nodes[node].memory_mib - core_pass_room(st, pass, index)->mib[node]));
+	core_cpu_reservation_note(st, &pass->room, vm, node);
 }
 
 /* Asks the guest to shut down: for good, or for a drain. */

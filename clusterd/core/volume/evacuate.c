@@ -55,9 +55,9 @@ void core_evacuate_reconcile(struct core_state *st, struct core_pass *pass, stru
 	core_moves_count(st, &moves);
 	if (moves.out[vm->node] >= st->settings.migrations_out)
 		return;
-	target = core_room_place(st, core_pass_room(st, pass, index), index,
-				 CORE_NODE_BIT(vm->node) | core_moves_full(st, &moves) |
-					 (core_nodes)~targets);
+	target = core_room_rescue(st, core_pass_room(st, pass, index), index,
+				  CORE_NODE_BIT(vm->node) | core_moves_full(st, &moves) |
+					  (core_nodes)~targets);
 	if (!target)
 		return;
 	if (storage && !vm->home && vm->policy.failback != CORE_FAILBACK_NEVER)

@@ -279,8 +279,10 @@ static void firmware_keep(struct import *im)
 
 void import_platform_set(struct import *im)
 {
-	static const char *const policy_keys[] = { "guest_agent", "template", "description", "tags",
-						   "display_name" };
+	static const char *const policy_keys[] = {
+		"guest_agent", "template",	  "description", "tags",	"display_name",
+		"cpu_weight",  "cpu_reservation", "cpu_limit",	 "numa_binding"
+	};
 	const char *enlightenments = import_stated(im->vm, "enlightenments", 0);
 	const char *type = import_stated(im->vm, "machine_type", 0);
 

@@ -6,6 +6,9 @@
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/param.h>
+
+#include "clusterd/core/vm/policy.h"
 
 /* words are joined by '|'. */
 static bool is_one_of(const char *text, const char *words)
@@ -118,6 +121,54 @@ void foreign_cores(struct foreign_vm *vm, const char *per_socket)
 
 	if (cores)
 		foreign_platform_number(vm, "sockets", vm->cpus / cores, "");
+}
+
+/* A description does not state the speed of its host. */
+#define ASSUMED_MHZ	  2500u
+#define SHARES_PER_WEIGHT 10u /* "normal" is 1000 shares for each vCPU */
+#define HYPERV_WHOLE	  100000u
+
+static uint64_t cpu_weight(const struct foreign_cpu *cpu, uint64_t vcpus)
+{
+	const uint64_t number = MIN(foreign_count(cpu->weight), UINT32_MAX);
+
+	if (cpu->units == FOREIGN_CPU_HYPERV)
+		return number;
+	if (!strcasecmp(cpu->weight, "low"))
+		return CORE_CPU_WEIGHT / 2;
+	if (!strcasecmp(cpu->weight, "high"))
+		return CORE_CPU_WEIGHT * 2ull;
+	return howmany(number, vcpus * SHARES_PER_WEIGHT);
+}
+
+/* Per cent of one host CPU, and no more than the vCPUs can use. */
+static uint64_t cpu_percent(struct foreign_vm *vm, const struct foreign_cpu *cpu, const char *text,
+			    uint64_t vcpus)
+{
+	const uint64_t number = MIN(foreign_count(text), UINT32_MAX);
+
+	if (cpu->units == FOREIGN_CPU_HYPERV)
+		return howmany(MIN(number, HYPERV_WHOLE) * vcpus * 100, HYPERV_WHOLE);
+	if (number)
+		foreign_note(vm,
+			     "CPU reservations and limits in MHz are converted at %u MHz for each "
+			     "host CPU; see --cpu-reservation and --cpu-limit",
+			     ASSUMED_MHZ);
+	return MIN(howmany(number * 100, ASSUMED_MHZ), vcpus * 100);
+}
+
+void foreign_cpu(struct foreign_vm *vm, const struct foreign_cpu *cpu)
+{
+	const uint64_t vcpus = MIN(MAX(vm->cpus, 1), UINT16_MAX), weight = cpu_weight(cpu, vcpus);
+	const uint64_t reservation = cpu_percent(vm, cpu, cpu->reservation, vcpus);
+	const uint64_t limit = cpu_percent(vm, cpu, cpu->limit, vcpus);
+
+	if (weight != CORE_CPU_WEIGHT)
+		foreign_platform_number(vm, "cpu_weight", MIN(weight, CORE_CPU_WEIGHT_MAX), "");
+	foreign_platform_number(vm, "cpu_reservation", reservation, "%");
+	if (limit && limit < vcpus * 100)
+		foreign_platform_number(vm, "cpu_limit",
+					MAX(MAX(limit, reservation), CORE_CPU_LIMIT_MIN), "%");
 }
 
 void foreign_uuid(struct foreign_vm *vm, const char *text, bool table_order)

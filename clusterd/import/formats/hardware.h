@@ -43,6 +43,18 @@ void foreign_cores(struct foreign_vm *vm, const char *per_socket);
  * table, whose first three fields are little-endian. */
 void foreign_uuid(struct foreign_vm *vm, const char *text, bool table_order);
 
+/* A CPU allocation in the source's units.  Texts that are empty, negative or 0 state nothing. */
+struct foreign_cpu {
+	const char *weight, *reservation, *limit;
+	enum {
+		FOREIGN_CPU_MHZ,    /* vSphere: MHz, and shares of the whole VM */
+		FOREIGN_CPU_HYPERV, /* 100000ths of the VM's vCPUs, and a weight for each */
+	} units;
+};
+
+/* Once the number of vCPUs is known. */
+void foreign_cpu(struct foreign_vm *vm, const struct foreign_cpu *cpu);
+
 /* Takes the source's name of the disk's controller, and derives the bus. */
 void foreign_disk_controller(struct foreign_disk *disk, const char *name);
 /* The source discards the guest's writes to this disk at each power-off. */

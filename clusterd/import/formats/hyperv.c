@@ -272,9 +272,6 @@ static void boot_order_read(const struct foreign_list *values, struct foreign_vm
 static void resources_read(const struct foreign_list *values, struct foreign_vm *vm)
 {
 	static const struct foreign_loss losses[] = {
-		{ "processors/limit", "the CPU limit, of 100000", "100000", NULL },
-		{ "processors/reservation", "the CPU reservation, of 100000", NULL, NULL },
-		{ "processors/weight", "the CPU weight", "100", NULL },
 		{ "processors/features/limit", "processor compatibility", NULL, "--cpu" },
 		{ "memory/bank/priority", "the memory weight", "5000", "--memory-weight" },
 		{ "snapshots/list/size", "checkpoints", NULL, "--keep-chain" },
@@ -342,6 +339,11 @@ static int values_read(struct foreign_list *values, const char *wrong, bool xml,
 		r = r < 0 ? r
 			  : foreign_number(vm, "processor count", get(values, PROCESSORS "count"),
 					   "", &vm->cpus);
+		foreign_cpu(vm, &(struct foreign_cpu){
+					.weight = get(values, PROCESSORS "weight"),
+					.reservation = get(values, PROCESSORS "reservation"),
+					.limit = get(values, PROCESSORS "limit"),
+					.units = FOREIGN_CPU_HYPERV });
 		r = r < 0 ? r : devices_read(values, vm);
 		boot_order_read(values, vm);
 	}

@@ -213,8 +213,8 @@ static void other_read(const struct setting *item, struct foreign_vm *vm)
 	static const struct foreign_loss losses[] = {
 		{ "args", "additional QEMU arguments", NULL, NULL },
 		{ "cpu", "the CPU model", "kvm64|qemu64", "--cpu" },
-		{ "cpulimit", "the CPU limit", NULL, NULL },
-		{ "cpuunits", "the CPU weight", "100|1024", NULL },
+		{ "cpulimit", "the CPU limit", NULL, "--cpu-limit" },
+		{ "cpuunits", "the CPU weight", "100|1024", "--cpu-weight" },
 		{ "affinity", "CPU pinning", "", NULL },
 		{ "numa", "NUMA nodes", NULL, "--numa" },
 		{ "shares", "the memory weight", "1000", "--memory-weight" },

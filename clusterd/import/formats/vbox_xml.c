@@ -120,7 +120,7 @@ static void identity_read(const xmlNode *machine, struct foreign_vm *vm)
 static void platform_read(const xmlNode *machine, struct foreign_vm *vm)
 {
 	static const struct foreign_loss losses[] = {
-		{ "executionCap", "the CPU limit in per cent", "100", NULL },
+		{ "executionCap", "the CPU limit in per cent", "100", "--cpu-limit" },
 		{ "hotplug", "vCPU hot-add", NULL, "--cpus-limit" },
 		{ "memoryBalloonSize", "the balloon in MiB", NULL, "--memory-min" },
 		{ "accelerate3D", "3D graphics", NULL, NULL },

@@ -209,9 +209,6 @@ void vmx_platform_read(const struct settings *s, struct foreign_vm *vm)
 	static const struct foreign_loss losses[] = {
 		{ "vcpu.hotadd", "vCPU hot-add", NULL, "--cpus-limit" },
 		{ "mem.hotadd", "memory hot-add", NULL, "--memory-limit" },
-		{ "sched.cpu.min", "the CPU reservation in MHz", NULL, NULL },
-		{ "sched.cpu.max", "the CPU limit in MHz", "unlimited|-1", NULL },
-		{ "sched.cpu.shares", "the CPU shares", "normal", NULL },
 		{ "sched.cpu.affinity", "CPU pinning", "all", NULL },
 		{ "sched.cpu.latencySensitivity", "the latency sensitivity", "normal", NULL },
 		{ "sched.mem.min", "the memory reservation in MiB", NULL, "--memory-min" },
@@ -238,6 +235,9 @@ void vmx_platform_read(const struct settings *s, struct foreign_vm *vm)
 		foreign_platform(vm, "nested", "on");
 	if (!strcmp(settings_get(s, "rtc.diffFromUTC", ""), "0"))
 		foreign_platform(vm, "clock", "utc");
+	foreign_cpu(vm, &(struct foreign_cpu){ .weight = settings_get(s, "sched.cpu.shares", ""),
+					       .reservation = settings_get(s, "sched.cpu.min", ""),
+					       .limit = settings_get(s, "sched.cpu.max", "") });
 	foreign_cores(vm, settings_get(s, "cpuid.coresPerSocket", ""));
 	foreign_platform(vm, "threads", settings_get(s, "cpuid.numSMT", ""));
 	foreign_platform(vm, "serial_number", settings_get(s, "serialNumber", ""));

@@ -338,6 +338,7 @@ static int restore_test_isolate(struct placement *p)
 	policy->manager = CORE_MANAGER_CLUSTER;
 	policy->on_panic = CORE_PANIC_PAUSE; /* for the screenshot */
 	policy->heartbeat_s = policy->memory_max_mib = 0;
+	policy->cpu_reservation = 0;
 	strcpy(p->cmd->protect.other, CORE_RESTORE_TEST);
 	p->cmd->protect.session = p->test_task;
 	return 0;

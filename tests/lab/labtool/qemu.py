@@ -55,6 +55,17 @@ def own_kernel(lab, machine):
     return path if os.path.exists(path) else None
 
 
+def sockets(cpus, mib):
+    """Two sockets, each a NUMA node with half of the CPUs and of the memory."""
+    if cpus % 2 or mib % 2:
+        raise LabError(f"LAB_HARDWARE=numa needs even numbers, not {cpus} CPUs and {mib} MiB")
+    argv = ["-smp", f"{cpus},sockets=2"]
+    for i in (0, 1):
+        argv += ["-object", f"memory-backend-ram,id=ram{i},size={mib // 2}M",
+                 "-numa", f"node,nodeid={i},memdev=ram{i}", "-numa", f"cpu,node-id={i},socket-id={i}"]
+    return argv
+
+
 def command(lab, state, machine, without):
     rtc = "vm" if "snapshot" in state else "host"  # snapshot.py
     san = machine == "san"
@@ -66,8 +77,9 @@ def command(lab, state, machine, without):
     root_name, layer_name = ("vd" + "abcdefghijklmnop"[len(disks) + i] for i in (0, 1))
     layer = None if san else state.get("layer")
     iommu = "iommu" in HARDWARE and not san
+    smp = sockets(cpus, memory) if "numa" in HARDWARE and not san else ["-smp", str(cpus)]
     argv = ["ip", "netns", "exec", lab.ns, "qemu-system-x86_64", "-name", lab.tag(machine),
-            "-M", "q35", *accel.options(state["accel"], without), "-smp", str(cpus), "-m", str(memory),
+            "-M", "q35", *accel.options(state["accel"], without), *smp, "-m", str(memory),
             "-nodefaults", "-no-user-config", "-display", "none", "-rtc", f"clock={rtc}", *(IOMMU if iommu else ()),
             # Emulation can lose a virtqueue notification. With event indexes, no other one follows.
             "-global", "virtio-device.event_idx=off",

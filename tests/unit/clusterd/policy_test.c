@@ -48,7 +48,8 @@ static void there_and_back(void)
 		"\"managed_by\":\"pacemaker\",\"affinity\":\"shop\",\"guest_agent\":false,\"cpu\":\"x86-64-v3\",\"memory_min_mib\":512,\"memory_max_mib\":null,"
 		"\"memory_buffer\":30,\"memory_weight\":70,\"on_panic\":\"pause\",\"heartbeat_s\":60,\"numa\":2,\"enlightenments\":\"hyperv\",\"template\":true,"
 		"\"netboot\":true,\"service_check\":\"getty@tty1.service\",\"disk_bus\":\"scsi\","
-		"\"description\":\"shop\",\"tags\":[\"a\",\"b\"],\"display_name\":null,\"fault_tolerance\":\"best-effort\"}";
+		"\"description\":\"shop\",\"tags\":[\"a\",\"b\"],\"display_name\":null,\"fault_tolerance\":\"best-effort\","
+		"\"cpu_weight\":300,\"cpu_reservation\":50,\"cpu_limit\":150,\"numa_binding\":\"off\"}";
 	json_t *json, *again;
 
 	nodes();

@@ -253,6 +253,38 @@ class Kinds(ImportCase):
             self.assertEqual([n["switch"] for n in r["nets"]], ["br1"], self.said)
             self.assertRegex(self.said, "left out: NIC 1, .*network Office")
 
+    def test_cpu_allocation(self):
+        def sched(**values):
+            return {"vm": "\n".join(f"sched.cpu.{key} = {value}" for key, value in values.items())}
+
+        def rasd(units, weight, reservation, limit):
+            return {"cpu": {"AllocationUnits": units, "Weight": weight,
+                            "Reservation": reservation, "Limit": limit}}
+
+        def processors(**values):
+            return {f"settings/processors/{key}": value for key, value in values.items()}
+
+        self.answer("status", level=11)
+        for r, (weight, reservation, limit) in self.each([  # each has 4 vCPUs
+                (vmx, sched(shares=8000, min=1250, max=5000), (200, 50, 200)),
+                (vmx, sched(shares="low", min=0, max="unlimited"), (50, None, None)),
+                (vmx, sched(shares="high", max=-1), (200, None, None)),
+                (vmx, sched(shares="normal", min=99999, max=99999), (None, 400, None)),
+                (vmx, sched(shares=1, max=1), (1, None, 5)),
+                (vmware_ovf, rasd("hertz * 10^6", 8000, 1250, 5000), (200, 50, 200)),
+                (vmware_ovf, rasd("hertz * 10^6", 4000, 0, -1), (None, None, None)),
+                (vmware_ovf, rasd("percent / 1000", 300, 10000, 50000), (300, 40, 200)),
+                *hyperv((300, 40, 200), vm=processors(weight=300, reservation=10000, limit=50000)),
+                *hyperv((None,) * 3, vm=processors(weight=100, reservation=0, limit=100000))]):
+            self.has(r.get("policy", {}), cpu_weight=weight, cpu_reservation=reservation,
+                     cpu_limit=limit)
+            self.assertNotIn("left out", self.said)
+        self.has(self.plan(vmx, sched(max=5000), "--cpu-limit", "70%")["policy"], cpu_limit=70)
+        self.assertIn("2500 MHz", self.said)
+        self.answer("status", level=10)
+        self.plan(vmx, sched(max=5000))
+        self.assertRegex(self.said, "left out: CPU limit 200%: .*functional level")
+
     def test_dynamic_memory(self):
         bank = {f"settings/memory/bank/{key}": value for key, value in
                 (("dynamic_memory_enabled", True), ("reservation", 512), ("limit", 8192))}
@@ -331,7 +363,7 @@ class Kinds(ImportCase):
                 (proxmox, {"vm": "future: 777"}, "future = 777"),
                 (proxmox, {"disk": "serial=S777"}, "S777"),
                 (libvirt, {"vm": '<cpu><topology threads="4"/></cpu>'}, "Threads per core 4"),
-                *hyperv("777", vm={"settings/processors/limit": 777})]):
+                *hyperv("777", vm={"settings/memory/bank/priority": 777})]):
             self.lists(line)
         self.plan(vmx, {"vm": "vcpu.hotadd = TRUE"}, "--cpus-limit", "8")
         self.assertNotIn("left out", self.said)

@@ -28,11 +28,12 @@ def config(key, value, element="Config"):
 
 
 def vmware_ovf(vm="", disk="", nic="", os="rhel8_64Guest", bus=(6, "VirtualSCSI"), system="",
-               model="VmxNet3", capacity=""):
+               model="VmxNet3", capacity="", cpu=()):
     def ending(text, more):
         return text.replace("</Item>", more + "</Item>")
 
-    items = (item(3, InstanceID=1, VirtualQuantity=4) + item(4, InstanceID=2, VirtualQuantity=2048)
+    items = (item(3, InstanceID=1, VirtualQuantity=4, **dict(cpu))
+             + item(4, InstanceID=2, VirtualQuantity=2048)
              + item(bus[0], InstanceID=3, Address=0, ResourceSubType=bus[1])
              + item(17, InstanceID=4, Parent=3, AddressOnParent=0, HostResource="ovf:/disk/d0")
              + ending(item(17, InstanceID=5, Parent=3, AddressOnParent=1,

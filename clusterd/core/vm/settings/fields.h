@@ -120,6 +120,20 @@ X(31, display_name, LINE, "display_name", "display-name", "TEXT", "General", "Di
 X(32, tolerance, CHOICE, "fault_tolerance", "fault-tolerance", "on|best-effort|off", "Availability", \
   "Fault tolerance", "Keep a standby on another node; best-effort gives it up rather than slow the guest", \
   .bit = CORE_SET_TOLERANCE, .level = CORE_LEVEL_R4, .choices = "off|on|best-effort") \
+X(40, cpu_weight, NUMBER, "cpu_weight", "cpu-weight", "N", "CPU resources", "CPU weight", \
+  "Each vCPU's share of busy host CPUs, relative to other VMs", .bit = CORE_SET_CPU_WEIGHT, \
+  .level = CORE_LEVEL_R5, .min = 1, .max = CORE_CPU_WEIGHT_MAX, .value = CORE_CPU_WEIGHT) \
+X(41, cpu_reservation, NUMBER, "cpu_reservation", "cpu-reservation", "N%|none", "CPU resources", \
+  "CPU reservation", "CPU time reserved for the VM; 100% is one host CPU", \
+  .bit = CORE_SET_CPU_RESERVATION, .level = CORE_LEVEL_R5, .unit = "%", .min = 1, \
+  .max = CORE_CPU_PERCENT_MAX, .unset = "none", .nullable = true) \
+X(42, cpu_limit, NUMBER, "cpu_limit", "cpu-limit", "N%|none", "CPU resources", "CPU limit", \
+  "Maximum CPU time of all vCPUs together; 100% is one host CPU", .bit = CORE_SET_CPU_LIMIT, \
+  .level = CORE_LEVEL_R5, .unit = "%", .min = CORE_CPU_LIMIT_MIN, .max = CORE_CPU_PERCENT_MAX, \
+  .unset = "none", .nullable = true) \
+X(43, numa_unbound, CHOICE, "numa_binding", "numa-binding", "auto|off", "CPU resources", \
+  "NUMA binding", "Bind the guest's NUMA nodes to those of the host", \
+  .bit = CORE_SET_NUMA_BINDING, .level = CORE_LEVEL_R5, .choices = "auto|off") \
 
 /* struct core_vm_config */
 #define CORE_VM_FIELDS(X, PART) \

@@ -161,7 +161,7 @@ void guest_main(void)
 	const unsigned interval_ms = option("hf.interval_ms=", 50);
 	const unsigned tell_every = option("hf.tell_every=", 0);
 	const bool idle = option("hf.idle=", 0), deaf = option("hf.deaf=", 0);
-	const bool reads_back = option("hf.read_back=", 1);
+	const bool reads_back = option("hf.read_back=", 1), spins = option("hf.spin=", 0);
 
 	interrupts_init();
 	disks_scan();
@@ -182,6 +182,9 @@ void guest_main(void)
 				stamp_write(tell_every, reads_back);
 			tcp_tick(interval_ms);
 			timer_set(interval_ms * 1000000);
+		} else if (spins) {
+			for (volatile unsigned i = 0; i < 1000000; i++)
+				continue;
 		} else if (!load_step()) {
 			interrupt_wait();
 		}
