@@ -7,7 +7,7 @@ libvmm_a_SOURCES = \
 	%D%/mem.c %D%/mem.h %D%/layout.h %D%/dev.h %D%/disks/disk.h %D%/disks/limit.h %D%/disks/limit.c \
 	%D%/bus.c %D%/bus.h \
 	%D%/boot/acpi.c %D%/boot/acpi.h %D%/boot/aml.c %D%/boot/aml.h \
-	%D%/boot/aml_ops.h %D%/boot/dsdt_q35.c %D%/boot/dsdt_q35.h \
+	%D%/boot/aml_ops.h %D%/boot/dsdt.c %D%/boot/dsdt.h %D%/boot/dsdt_q35.c %D%/boot/dsdt_q35.h \
 	%D%/boot/bytes.h %D%/boot/bzimage.c %D%/boot/bzimage.h %D%/boot/firmware.c %D%/boot/firmware.h \
 	%D%/cpu/cpuid_kvm.c %D%/cpu/cpuid_kvm.h %D%/cpu/hyperv_kvm.c %D%/cpu/hyperv_kvm.h %D%/cpu/topology.h \
 	%D%/cpu/model_kvm.c %D%/cpu/model_kvm.h %D%/cpu/tsc.c %D%/cpu/tsc.h \

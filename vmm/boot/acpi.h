@@ -39,6 +39,12 @@ struct vmm_acpi_machine {
 #define VMM_TPM_LOG_BYTES 0x10000u
 #define VMM_TPM2_LOG_AT	  68u /* pc-6: the TPM2 table's pointer to that area, which the firmware allocates */
 
+/* The ISA bridge with the real-time clock, the HPET and the general-purpose events, from pc-4 on. */
+static inline bool vmm_acpi_is_full_pc(const struct vmm_acpi_machine *m)
+{
+	return m->version >= 4 && m->platform != VMM_PLATFORM_DIRECT;
+}
+
 /* pc-6 or later: the tables follow those of QEMU's q35. */
 static inline bool vmm_acpi_is_q35(const struct vmm_acpi_machine *m)
 {
