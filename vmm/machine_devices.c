@@ -44,7 +44,6 @@ static void on_serial_out(void *arg, const uint8_t *data, size_t len_bytes)
 	struct vmm *vm = arg;
 
 	vmm_tty_write(vm->machine->serial_tty, data, len_bytes);
-	vmm_cd_prompt_output(vm->machine->cd_prompt, data, len_bytes);
 }
 
 static void on_serial_ready(void *arg)

@@ -21,6 +21,7 @@
 #include "vmm/cpu/hyperv_kvm.h"
 #include "vmm/cpu/model_kvm.h"
 #include "vmm/error.h"
+#include "vmm/disks/cd_prompt.h"
 #include "vmm/machine.h"
 #include "vmm/vm_config.h"
 #include "vmm/watch/probe.h"
@@ -90,6 +91,8 @@ static void exit_io(struct vmm_vcpu *v, struct kvm_run *run)
 		if (vm->trace)
 			trace("port", run->io.port, data, run->io.size, write);
 	}
+	if (message)
+		vmm_cd_prompt_message(vm->machine->cd_prompt, message);
 	pthread_mutex_unlock(&vm->dev_lock);
 	if (message)
 		vmm_probe_message(v, message);

@@ -13,7 +13,6 @@
 #include "vmm/disks/nvram.h"
 #include "vmm/error.h"
 #include "vmm/machine.h"
-#include "vmm/watch/messages.h"
 
 #define HEAD_BYTES   (128u << 10) /* covers partition tables, and file systems without one */
 #define PERIOD_NS    500000000l	  /* the prompt lasts five seconds */
@@ -30,7 +29,6 @@ struct vmm_cd_prompt {
 	uint64_t disks_hash; /* at that time */
 	unsigned presses_left;
 	uint64_t cd_bytes; /* read until the firmware's last message */
-	struct vmm_message_scanner scanner;
 };
 
 /* Windows does not boot from a shared disk, which another guest may have reserved. */
@@ -144,23 +142,15 @@ static void on_timer(void *arg, uint32_t events)
 }
 
 /* OVMF announces a boot option once it is loaded.  A CD's is the one that reads from the CD. */
-static void message_take(struct vmm_cd_prompt *p, enum vmm_boot_message message)
+void vmm_cd_prompt_message(struct vmm_cd_prompt *p, enum vmm_boot_message message)
 {
-	const uint64_t cd_bytes = cd_bytes_read(p->vm);
-	const bool starts_cd = message == VMM_MESSAGE_STARTING && cd_bytes > p->cd_bytes;
+	uint64_t cd_bytes;
 
+	if (!p || !p->was_blank)
+		return;
+	cd_bytes = cd_bytes_read(p->vm);
+	presses_set(p, message == VMM_MESSAGE_STARTING && cd_bytes > p->cd_bytes ? PRESSES_MAX : 0);
 	p->cd_bytes = cd_bytes;
-	presses_set(p, starts_cd ? PRESSES_MAX : 0);
-}
-
-void vmm_cd_prompt_output(struct vmm_cd_prompt *p, const uint8_t *data, size_t len_bytes)
-{
-	for (size_t i = 0; p && p->was_blank && i < len_bytes; i++) {
-		const enum vmm_boot_message message = vmm_message_scan(&p->scanner, data[i]);
-
-		if (message != VMM_MESSAGE_NONE)
-			message_take(p, message);
-	}
 }
 
 int vmm_cd_prompt_new(struct vmm *vm, char **ret_error)

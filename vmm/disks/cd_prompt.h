@@ -9,8 +9,7 @@
 #ifndef VMM_DISKS_CD_PROMPT_H
 #define VMM_DISKS_CD_PROMPT_H
 
-#include <stddef.h>
-#include <stdint.h>
+#include "vmm/watch/messages.h"
 
 struct vmm;
 struct vmm_cd_prompt;
@@ -21,7 +20,7 @@ int vmm_cd_prompt_new(struct vmm *vm, char **ret_error);
 void vmm_cd_prompt_free(struct vmm_cd_prompt *p);
 /* At a cold start, with the disks open.  Blocking. */
 void vmm_cd_prompt_disks_check(struct vmm_cd_prompt *p);
-/* The output of the serial port.  dev_lock held. */
-void vmm_cd_prompt_output(struct vmm_cd_prompt *p, const uint8_t *data, size_t len_bytes);
+/* The firmware has printed this on the serial port.  dev_lock held. */
+void vmm_cd_prompt_message(struct vmm_cd_prompt *p, enum vmm_boot_message message);
 
 #endif
