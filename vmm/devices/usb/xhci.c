@@ -320,9 +320,10 @@ static void reg_write(struct vmm_pci_func *f, uint32_t offset, uint32_t value)
 static void save(struct vmm_dev *dev, struct cl_writer *w)
 {
 	struct vmm_xhci *x = (struct vmm_xhci *)dev;
+	struct vmm_xhci_state s = x->s;
 
-	x->s.slots = (uint32_t)x->slots << 1;
-	vmm_state_save(w, &x->pci, &x->s, sizeof(x->s));
+	s.slots_v5 = (uint32_t)x->slots << 1;
+	vmm_state_save(w, &x->pci, &s, sizeof(s));
 	if (vmm_like_q35(dev->host))
 		cl_write_u64(w, x->slots);
 }
@@ -338,8 +339,9 @@ static int restore(struct vmm_dev *dev, struct cl_reader *r)
 		if (s.endpoints[i].data_bytes > VMM_HID_REPLY_MAX ||
 		    s.endpoints[i].data_at > s.endpoints[i].data_bytes)
 			return -EBADMSG;
+	x->slots = vmm_like_q35(dev->host) ? cl_read_u64(r) : s.slots_v5 >> 1;
+	s.slots_v5 = 0;
 	x->s = s;
-	x->slots = vmm_like_q35(dev->host) ? cl_read_u64(r) : s.slots >> 1;
 	return r->bad ? -EBADMSG : 0;
 }
 

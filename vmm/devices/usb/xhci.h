@@ -21,7 +21,9 @@ struct vmm_xhci_state {
 	uint64_t commands, contexts, segments, event_dequeue, events;
 	uint32_t n_segments, n_events, event_at, event_cycle;
 	uint32_t cmd, sts, notifications, config, iman, imod, port;
-	uint32_t commands_run, slots, slot;    /* the enabled slots as saved, and the tablet's */
+	uint32_t commands_run;
+	uint32_t slots_v5; /* only in a saved state: vmm_xhci.slots up to pc-5, from bit 1 on */
+	uint32_t slot;	   /* the tablet's */
 	struct vmm_xhci_endpoint endpoints[2]; /* control and interrupt */
 	struct vmm_hid hid;
 	uint32_t unseen; /* events have come since the last interrupt */

@@ -208,10 +208,11 @@ static void each_byte_of_the_uart_has_an_edge(void)
 	IS(guest_irqs, 2);
 }
 
+static uint8_t saved[VMM_DEV_STATE_MAX];
+
 static size_t saved_bytes(struct vmm_dev *dev)
 {
-	static uint8_t state[VMM_DEV_STATE_MAX];
-	struct cl_writer w = { .data = state, .cap_bytes = sizeof(state) };
+	struct cl_writer w = { .data = saved, .cap_bytes = sizeof(saved) };
 
 	dev->ops->save(dev, &w);
 	return w.pos;
@@ -222,7 +223,7 @@ static void version_5_saves_nothing_new(void)
 	version_new(5);
 	IS(saved_bytes(&nic.net.dev), 1 + 256 + 0x6000 + 64 + 32 + 4);
 	IS(saved_bytes(&xhci.dev), 1 + 256 + 504);
-	IS(xhci.s.slots, 2);
+	IS(saved[1 + 256 + offsetof(struct vmm_xhci_state, slots_v5)], 2);
 	IS(saved_bytes(&ps2.dev), 17);
 }
 
