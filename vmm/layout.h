@@ -99,6 +99,8 @@
 #define VMM_SLOT_ASSIGNED (VMM_SLOT_NIC - VMM_ASSIGNED_MAX)
 #define VMM_PCI_SLOT_ASSIGNED (VMM_PCI_SLOT_BAY - VMM_ASSIGNED_MAX) /* pc-6 has their slots on bus 0, from here on */
 #define VMM_SLOT_NIC	(VMM_SLOTS - VMM_NETS_MAX)
+#define VMM_PCI_SLOT_NIC 9u /* pc-6 has the first NICs on bus 0, after at most eight built-in devices */
+#define VMM_ROOT_NICS (VMM_PCI_SLOT_ASSIGNED - VMM_PCI_SLOT_NIC)
 
 /* Global system interrupts (I/O APIC pins). */
 #define VMM_GSI_KEYBOARD 1u

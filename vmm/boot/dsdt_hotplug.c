@@ -15,7 +15,7 @@
 
 static bool is_on_root(const struct vmm_acpi_machine *m, unsigned slot)
 {
-	return vmm_acpi_is_q35(m) && vmm_pci_slot_is_integrated(slot);
+	return vmm_acpi_is_q35(m) && vmm_pci_slot_on_root(slot);
 }
 
 /* The length of the object's full name, which ends in its own four letters. */
@@ -104,7 +104,7 @@ static void bridge(struct aml *a, const struct vmm_acpi_machine *m, unsigned num
 	aml_pkg_close(a, device);
 	for (unsigned slot = first; slot < first + VMM_PCI_SLOTS; slot++)
 		if (is_on_root(m, slot))
-			slot_object(a, m, slot, VMM_PCI_SLOT_ASSIGNED + slot - VMM_SLOT_ASSIGNED);
+			slot_object(a, m, slot, vmm_pci_slot_on_root(slot));
 	aml_pkg_close(a, scope);
 }
 

@@ -329,25 +329,25 @@ static unsigned express_link(const struct vmm_pci_func *f)
  * Below a PCI Express root, Windows does not start a PCI Express function that is behind a conventional bridge (code 10).  Such a
  * function therefore appears as a conventional one, as QEMU's virtio, xHCI and assigned functions do there.
  */
-static void q35_adapt(struct vmm_pci_func *f, unsigned slot)
+static void express_hide(struct vmm_pci_func *f)
 {
 	const unsigned link = express_link(f);
 
-	f->writable[CFG_COMMAND] |= CMD_PORTS;
-	f->writable[CFG_COMMAND + 1] |= CMD_SERR >> 8;
-	if (link && slot >= VMM_PCI_SLOTS && !vmm_pci_slot_is_integrated(slot - VMM_PCI_SLOTS))
+	if (link)
 		f->cfg[link] = f->cfg[(f->cfg[link] & 0xfcu) + 1];
 }
 
 void vmm_pci_bus_plug(struct vmm_pci_bus *bus, struct vmm_pci_func *f, unsigned slot)
 {
+	const bool bridged = !vmm_pci_root_number(bus, slot);
+
 	assert(slot >= VMM_PCI_SLOT_BAY && slot < vmm_pci_slots(bus) && !bus->funcs[slot]);
 	if (f->bar_bytes)
 		bar_writable(f);
-	if (bus->is_q35)
-		q35_adapt(f, slot);
+	if (bus->is_q35 && bridged)
+		express_hide(f);
 	func_clear(f);
-	if (f->endpoint_cap && slot >= VMM_PCI_SLOTS)
+	if (f->endpoint_cap && bridged)
 		f->cfg[f->endpoint_cap + 2] &= (uint8_t)~INTEGRATED;
 	f->bus = bus;
 	bus->funcs[slot] = f;
@@ -379,8 +379,6 @@ int vmm_pci_bus_add(struct vmm_pci_bus *bus, struct vmm_pci_func *f)
 	if (slot == VMM_PCI_SLOT_BAY)
 		return -ENOSPC;
 	bar_writable(f);
-	if (bus->is_q35)
-		q35_adapt(f, slot);
 	vmm_pci_bar_place(f, slot);
 	f->bus = bus;
 	bus->funcs[slot] = f;
@@ -389,16 +387,17 @@ int vmm_pci_bus_add(struct vmm_pci_bus *bus, struct vmm_pci_func *f)
 
 static struct vmm_pci_func *root_device(const struct vmm_pci_bus *bus, unsigned device)
 {
-	const unsigned slot = VMM_SLOT_ASSIGNED + device - VMM_PCI_SLOT_ASSIGNED;
+	const unsigned slot = device < VMM_PCI_SLOT_ASSIGNED ? VMM_SLOT_NIC + device - VMM_PCI_SLOT_NIC
+							     : VMM_SLOT_ASSIGNED + device - VMM_PCI_SLOT_ASSIGNED;
 
-	if (bus->is_q35 && bus->n_bridges && vmm_pci_slot_is_integrated(slot))
+	if (bus->is_q35 && bus->n_bridges && device >= VMM_PCI_SLOT_NIC && device < VMM_PCI_SLOT_BAY)
 		return bus->funcs[VMM_PCI_SLOTS + slot];
 	return bus->funcs[device];
 }
 
 static struct vmm_pci_func *bridged_device(const struct vmm_pci_bus *bus, unsigned slot)
 {
-	return bus->is_q35 && vmm_pci_slot_is_integrated(slot) ? NULL : bus->funcs[VMM_PCI_SLOTS + slot];
+	return vmm_pci_root_number(bus, VMM_PCI_SLOTS + slot) ? NULL : bus->funcs[VMM_PCI_SLOTS + slot];
 }
 
 /* Function 0, and within its 256 bytes. */

@@ -80,10 +80,20 @@ static inline unsigned vmm_pci_slots(const struct vmm_pci_bus *bus)
 	return VMM_PCI_SLOTS * (1 + bus->n_bridges);
 }
 
-/* Whether a hot-plug slot is on bus 0 of pc-6.  Its function has the slot's place in funcs all the same. */
-static inline bool vmm_pci_slot_is_integrated(unsigned slot)
+/* The device number of a hot-plug slot that is on bus 0 of pc-6, or 0.  Its function has the slot's place in funcs all the same. */
+static inline unsigned vmm_pci_slot_on_root(unsigned slot)
 {
-	return slot - VMM_SLOT_ASSIGNED < VMM_ASSIGNED_MAX;
+	if (slot - VMM_SLOT_NIC < VMM_ROOT_NICS)
+		return VMM_PCI_SLOT_NIC + slot - VMM_SLOT_NIC;
+	return slot - VMM_SLOT_ASSIGNED < VMM_ASSIGNED_MAX ? VMM_PCI_SLOT_ASSIGNED + slot - VMM_SLOT_ASSIGNED : 0;
+}
+
+/* The device number on bus 0 of funcs[place]; 0: the function is behind a bridge. */
+static inline unsigned vmm_pci_root_number(const struct vmm_pci_bus *bus, unsigned place)
+{
+	if (place < VMM_PCI_SLOTS)
+		return place;
+	return bus->is_q35 ? vmm_pci_slot_on_root(place - VMM_PCI_SLOTS) : 0;
 }
 
 /* pc-6: the PIRQ line, from 0, of a pin (INTA# is 0) of a device on bus 0.  Both firmwares assume this wiring. */

@@ -53,15 +53,14 @@ void vmm_pci_msi_raise(const struct vmm_pci_func *f)
 /* The lines that the pin of the function in that slot drives. */
 static uint32_t lines_of(const struct vmm_pci_bus *bus, unsigned slot)
 {
-	const unsigned device = slot % VMM_PCI_SLOTS;
+	const unsigned device = slot % VMM_PCI_SLOTS, on_root = vmm_pci_root_number(bus, slot);
 	unsigned pirq, route;
 
 	if (!bus->is_q35)
 		return 1u << VMM_GSI_OF_SLOT(slot) |
 		       (1u << bus->funcs[slot]->cfg[CFG_LINE] % 32 & ISA_LINES);
 	/* A bridge rotates the pins by the device number (PCI-to-PCI Bridge 1.2, 9.1). */
-	pirq = slot < VMM_PCI_SLOTS
-		       ? vmm_pci_pirq(device, 0)
+	pirq = on_root ? vmm_pci_pirq(on_root, 0)
 		       : vmm_pci_pirq(VMM_PCI_SLOT_BAY + slot / VMM_PCI_SLOTS - 1, device);
 	route = bus->funcs[VMM_PCI_SLOT_LPC]->cfg[VMM_LPC_PIRQ(pirq)];
 	return 1u << (VMM_GSI_PCI + pirq) |

@@ -15,7 +15,6 @@
 #define CLASS_ISA      0x06010002u
 #define CFG_COMMAND    0x04u
 #define COMMAND_PORTS  0x01u
-#define COMMAND_SERR   0x0100u
 #define CFG_HEADER     0x0eu
 #define MULTI_FUNCTION 0x80u
 #define CFG_SUBSYSTEM  0x2cu
@@ -182,9 +181,6 @@ void vmm_q35_pc6_set(struct vmm_q35 *q)
 	struct vmm_pci_func *mch = &q->bus->bridge, *lpc = &q->lpc;
 
 	q->bus->is_q35 = true;
-	mch->writable[CFG_COMMAND] |= COMMAND_PORTS;
-	mch->writable[CFG_COMMAND + 1] |= COMMAND_SERR >> 8;
-	lpc->writable[CFG_COMMAND + 1] |= COMMAND_SERR >> 8;
 	vmm_pci_set16(mch, MCH_TSEG_MIB, VMM_TSEG_BYTES >> 20);
 	vmm_pci_set32(mch, MCH_PCIEXBAR, VMM_GPA_ECAM_LOW);
 	vmm_pci_set16(mch, MCH_SMRAM, 0x3802);

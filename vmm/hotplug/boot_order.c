@@ -6,7 +6,7 @@
 #include "vmm/error.h"
 #include "vmm/hotplug/hotplug.h"
 
-static int line_write(const struct vmm_config *c, unsigned slot, char *out, size_t cap_bytes)
+static int line_write(const struct vmm *vm, unsigned slot, char *out, size_t cap_bytes)
 {
 	static const struct node {
 		const char *device, *child;
@@ -16,11 +16,16 @@ static int line_write(const struct vmm_config *c, unsigned slot, char *out, size
 		[VMM_BUS_SATA] = { "pci8086,2922", "drive@0/disk@0" },
 		[VMM_BUS_NVME] = { "pci8086,5845", "namespace@1,0" },
 	};
+	const struct vmm_config *c = vm->config;
+	const unsigned on_root = vmm_pci_root_number(&vm->machine->pci, VMM_PCI_SLOTS + slot);
 	const struct node *node = slot < VMM_DISK_SLOTS ? &disks[c->disks[slot].bus] : &nic;
 
 	if (slot >= VMM_DISK_SLOTS && slot < VMM_SLOT_NIC)
 		return snprintf(out, cap_bytes, "/pci@i0cf8/pci8086,2922@%x/drive@0/disk@0\n",
 				VMM_PCI_SLOT_DRIVE + slot - VMM_DISK_SLOTS);
+	if (on_root)
+		return snprintf(out, cap_bytes, "/pci@i0cf8/%s@%x/%s\n", node->device, on_root,
+				node->child);
 	return snprintf(out, cap_bytes, "/pci@i0cf8/pci-bridge@%x/%s@%x/%s\n",
 			VMM_PCI_SLOT_BAY + slot / VMM_PCI_SLOTS, node->device, slot % VMM_PCI_SLOTS,
 			node->child);
@@ -35,7 +40,7 @@ int vmm_slots_boot_order(struct vmm *vm, char **ret_error)
 	int r = 0;
 
 	for (unsigned i = 0; i < c->n_boot; i++) {
-		len += (uint32_t)line_write(c, c->boot_order[i], m->boot_order + len,
+		len += (uint32_t)line_write(vm, c->boot_order[i], m->boot_order + len,
 					    sizeof(m->boot_order) - len);
 		if (!net && c->boot_order[i] >= VMM_SLOT_NIC)
 			net = &c->nets[c->boot_order[i] - VMM_SLOT_NIC];

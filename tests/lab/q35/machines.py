@@ -107,8 +107,8 @@ def qemu_devices(case):
                 "nvme,bus=b0,addr=1,drive=nvme,serial=nvme",
                 f"virtio-blk-pci,bus=b0,addr=2,drive=virtio,num-queues=1,{modern}",
                 f"virtio-scsi-pci,bus=b0,addr=3,num_queues=1,{modern}", "scsi-hd,drive=scsi",
-                f"e1000e,bus=b2,addr=10,mac={MACS[0]},netdev=n0,romfile=",
-                f"virtio-net-pci,bus=b2,addr=11,mac={MACS[1]},netdev=n1,romfile=,{modern}"]
+                f"e1000e,addr=9,mac={MACS[0]},netdev=n0,romfile=",
+                f"virtio-net-pci,addr=a,mac={MACS[1]},netdev=n1,romfile=,{modern}"]
 
 
 def qemu(case, top):

@@ -247,14 +247,31 @@ static void test_express_only_on_root(void)
 		function_init(&root);
 		function_init(&bridged);
 		CU_ASSERT_EQUAL(vmm_pci_bus_add(&guest_pci, &root), 0);
-		vmm_pci_bus_plug(&guest_pci, &bridged, VMM_PCI_SLOTS + VMM_SLOT_NIC);
+		vmm_pci_bus_plug(&guest_pci, &bridged, VMM_PCI_SLOTS + VMM_SLOT_NIC + 7);
 		CU_ASSERT(capability(BDF(0, 1), VMM_PCI_CAP_EXPRESS));
 		CU_ASSERT_EQUAL(ecam_read(BDF(0, 1), 0x100, 4), m.version == 6 ? 0 : UINT32_MAX);
-		CU_ASSERT_EQUAL(!capability(BDF(3, 16), VMM_PCI_CAP_EXPRESS), m.version == 6);
-		CU_ASSERT(capability(BDF(3, 16), 0x01) && capability(BDF(3, 16), 0x05));
-		CU_ASSERT_EQUAL(ecam_read(BDF(3, 16), 0x100, 4), UINT32_MAX);
+		CU_ASSERT_EQUAL(!capability(BDF(3, 23), VMM_PCI_CAP_EXPRESS), m.version == 6);
+		CU_ASSERT(capability(BDF(3, 23), 0x01) && capability(BDF(3, 23), 0x05));
+		CU_ASSERT_EQUAL(ecam_read(BDF(3, 23), 0x100, 4), UINT32_MAX);
 		CU_ASSERT_EQUAL(ecam_read(BDF(0, 2), 0x100, 4), UINT32_MAX);
 	}
+}
+
+static void test_first_nics_are_integrated(void)
+{
+	struct vmm_acpi_machine m = small;
+	struct vmm_pci_func f;
+
+	for (m.version = 5; m.version <= 6; m.version++)
+		for (unsigned nic = 0; nic < 7; nic++) {
+			const unsigned root = BDF(0, 9 + nic), bridged = BDF(3, 16 + nic);
+
+			machine_new(&m);
+			function_init(&f);
+			vmm_pci_bus_plug(&guest_pci, &f, VMM_PCI_SLOTS + VMM_SLOT_NIC + nic);
+			CU_ASSERT(capability(m.version == 6 ? root : bridged, VMM_PCI_CAP_EXPRESS));
+			CU_ASSERT_EQUAL(ecam_read(m.version == 6 ? bridged : root, 0, 2), 0xffff);
+		}
 }
 
 static void on_host_access(struct vmm_assigned *a, unsigned region, uint64_t offset, void *data,
@@ -294,10 +311,9 @@ static void test_assigned_is_integrated(void)
 static void test_pins(void)
 {
 	/* A place in funcs, the pin that q35's _PRT gives it, and the line's register. */
-	static const unsigned routes[][3] = {
-		{ 27, 16, 0x60 }, { 30, 20, 0x68 }, { 32, 20, 0x68 },
-		{ 35, 23, 0x6b }, { 65, 17, 0x61 }, { 114, 18, 0x62 }
-	};
+	static const unsigned routes[][3] = { { 27, 16, 0x60 }, { 30, 20, 0x68 }, { 32, 20, 0x68 },
+					      { 35, 23, 0x6b }, { 65, 17, 0x61 }, { 114, 23, 0x6b },
+					      { 122, 18, 0x62 } };
 	struct vmm_pci_func f;
 
 	for (size_t i = 0; i < CL_ARRAY_LEN(routes); i++) {
@@ -398,6 +414,7 @@ UNIT_MAIN("chipset", { "the RSDT names every table", test_rsdt },
 	  { "the MCFG and the windows follow the firmware", test_windows_follow_firmware },
 	  { "a migration while the firmware reads the tables", test_migration },
 	  { "no PCI Express function is behind a bridge", test_express_only_on_root },
+	  { "the first NICs are integrated endpoints", test_first_nics_are_integrated },
 	  { "an assigned function is an integrated endpoint", test_assigned_is_integrated },
 	  { "pins and their routes", test_pins }, { "reset and event ports", test_ports },
 	  { "the firmware's files", test_files },
