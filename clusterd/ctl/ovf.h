@@ -19,7 +19,7 @@ struct ctl_ovf_disk {
 };
 
 /*
- * vm: as `status` shows it.  path is absolute or has a folder, and is not there yet.  0 when it is stable; or -errno, and nothing is left.
+ * vm: as `status` shows it.  path is absolute or has a directory, and is not there yet.  0 when it is stable; or -errno, and nothing is left.
  * saved: NULL, or the saved state as vm_export.h describes it.
  */
 int ctl_ovf_write(const char *path, const json_t *vm, const struct ctl_ovf_disk *disks, unsigned n_disks, const json_t *saved);

@@ -14,7 +14,6 @@
 #define CTL_TRANSFER_VERSION_LAYERS 2 /* only for a VM with checkpoints */
 #define CTL_TRANSFER_VERSION_QCOW2 3 /* only for a VM with qcow2 overlays */
 #define CTL_TRANSFER_IMAGE_MAX (2 * CORE_DISK_MAX) /* of a file with tables and a reserve */
-#define CTL_TRANSFER_SAVED_NAME "image" /* as in clusterd/effects/effect_save.c */
 #define CTL_TRANSFER_FILES   (CORE_DISKS_MAX + 1u) /* the disks, then the saved VM */
 
 /* These block, and return 0 or -errno: -EPIPE at the end, -ETIMEDOUT after timeout_ms without a byte (-1: never). */
@@ -28,7 +27,7 @@ int ctl_transfer_record_read(int fd, int timeout_ms, const uint64_t *sizes, unsi
 int ctl_transfer_record_write(int fd, const struct cl_backup_record *record, const uint8_t *data);
 /* No saved VM of a guest that has at most so much memory is larger. */
 uint64_t ctl_transfer_saved_max(const json_t *vm);
-/* Opens, and creates, the directory in which a restore looks for CTL_TRANSFER_SAVED_NAME.  -1 with errno. */
+/* Opens, and creates, the directory in which a restore looks for CD_SAVE_NAME.  -1 with errno. */
 int ctl_transfer_saved_dir_open(int volume_fd, const char *vm);
 /* The disk, as `status` or an offer has it, consists of a file for each entry of the offer's "layers". */
 bool ctl_transfer_is_layered(const json_t *offer, const json_t *disk);

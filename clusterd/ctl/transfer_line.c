@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "clusterd/ctl/ovf.h"
+#include "clusterd/system/paths.h"
 #include "common/cl_cleanup.h"
 
 #define LINE_BYTES 65536u
@@ -97,13 +98,13 @@ int ctl_transfer_saved_dir_open(int volume_fd, const char *vm)
 	char path[CORE_PATH_MAX];
 	int fd, error;
 
-	snprintf(path, sizeof(path), ".holdfast/save/%s", vm);
+	snprintf(path, sizeof(path), CD_SAVE_DIR "/%s", vm);
 	(void)mkdirat(volume_fd, ".holdfast", 0711);
-	(void)mkdirat(volume_fd, ".holdfast/save", 0711);
+	(void)mkdirat(volume_fd, CD_SAVE_DIR, 0711);
 	(void)mkdirat(volume_fd, path, 0700);
 	fd = openat(volume_fd, path, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
 	/* A restore would prefer what a save of an earlier VM of this name has left. */
-	if (fd < 0 || unlinkat(fd, CTL_TRANSFER_SAVED_NAME ".tmp", 0) == 0 || errno == ENOENT)
+	if (fd < 0 || unlinkat(fd, CD_SAVE_PART, 0) == 0 || errno == ENOENT)
 		return fd;
 	error = errno;
 	close(fd);

@@ -23,7 +23,6 @@
 #define ASK_MS	   60000
 #define CREATE_S   86400 /* disks are written with zeros */
 #define SAVED_PART "coming.tmp"
-#define SAVED_NAME CTL_TRANSFER_SAVED_NAME
 
 struct receive {
 	struct ctl *ctl;
@@ -271,7 +270,7 @@ static bool records_take(struct receive *r)
 			return false;
 	if (!layer_take(r, 0))
 		return false;
-	if (cl_file_rename(r->saved_dir, SAVED_PART, SAVED_NAME, CL_FILE_SYNC) < 0)
+	if (cl_file_rename(r->saved_dir, SAVED_PART, CD_SAVE_NAME, CL_FILE_SYNC) < 0)
 		return file_fail(r, r->n_disks);
 	return whole_say(r, false);
 }
@@ -312,7 +311,7 @@ static void undo(struct receive *r)
 		return;
 	if (r->saved_dir >= 0) {
 		(void)unlinkat(r->saved_dir, SAVED_PART, 0);
-		(void)unlinkat(r->saved_dir, SAVED_NAME, 0);
+		(void)unlinkat(r->saved_dir, CD_SAVE_NAME, 0);
 	}
 	if (r->created && !own_change(r, "vm-delete"))
 		return;

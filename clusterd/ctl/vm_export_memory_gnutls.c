@@ -193,9 +193,8 @@ int ctl_export_memory_copy(struct ctl_export_memory *m)
 		rc = device_add(m, json_array_get(disks, i), i + 1);
 	if (rc != CTL_OK)
 		return rc;
-	/* As a restore chooses (effects/effect_save.c): the file may not have its final name. */
-	cd_path(source, sizeof(source), CD_DIR_STORAGE, "%s/.holdfast/save/%s/image.tmp", volume,
-		ctl_text(m->vm, "name"));
+	cd_path(source, sizeof(source), CD_DIR_STORAGE, "%s/" CD_SAVE_DIR "/%s/" CD_SAVE_PART,
+		volume, ctl_text(m->vm, "name"));
 	if (access(source, F_OK) < 0)
 		*strrchr(source, '.') = '\0';
 	return file_copy(m, source, ctl_text(m->saved, "memory"));

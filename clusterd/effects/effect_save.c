@@ -72,9 +72,6 @@ static int save_dir_open(int root, const char *vm)
 	return cl_steal_fd(&fd);
 }
 
-#define SAVE_NAME "image"
-#define SAVE_PART "image.tmp" /* until the VM is in it, for good */
-
 static int name_remove(int dir, const char *name)
 {
 	return unlinkat(dir, name, 0) < 0 && errno != ENOENT ? -errno : 0;
@@ -86,8 +83,8 @@ static int name_remove(int dir, const char *name)
  */
 static int save_settle(int dir)
 {
-	if (cl_file_rename(dir, SAVE_PART, SAVE_NAME, 0) < 0 &&
-	    (errno != ENOENT || faccessat(dir, SAVE_NAME, F_OK, AT_SYMLINK_NOFOLLOW) < 0))
+	if (cl_file_rename(dir, CD_SAVE_PART, CD_SAVE_NAME, 0) < 0 &&
+	    (errno != ENOENT || faccessat(dir, CD_SAVE_NAME, F_OK, AT_SYMLINK_NOFOLLOW) < 0))
 		return -errno;
 	return fsync(dir) < 0 ? -errno : 0;
 }
@@ -98,7 +95,7 @@ static int save_settle(int dir)
  */
 static void taken_name(const struct cd_effect *fx, char out[48])
 {
-	snprintf(out, 48, SAVE_NAME ".%llu", (unsigned long long)fx->effect.generation);
+	snprintf(out, 48, CD_SAVE_NAME ".%llu", (unsigned long long)fx->effect.generation);
 }
 
 int cd_effect_name_there(int dir, const char *name)
@@ -111,7 +108,7 @@ int cd_effect_name_there(int dir, const char *name)
 /* Asked again after our restart: it may be taken already. */
 static int image_take(int dir, const char *taken)
 {
-	if (cl_file_rename(dir, SAVE_NAME, taken, 0) < 0 &&
+	if (cl_file_rename(dir, CD_SAVE_NAME, taken, 0) < 0 &&
 	    (errno != ENOENT || cd_effect_name_there(dir, taken) != 1))
 		return errno ? -errno : -EIO;
 	return fsync(dir) < 0 ? -errno : 0;
@@ -127,9 +124,9 @@ static void taken_remove(int dir)
 	if (!list && fd >= 0)
 		close(fd);
 	while (list && (entry = readdir(list)))
-		if (strncmp(entry->d_name, SAVE_NAME ".", sizeof(SAVE_NAME)) == 0 &&
-		    strspn(entry->d_name + sizeof(SAVE_NAME), "0123456789") ==
-			    strlen(entry->d_name + sizeof(SAVE_NAME)))
+		if (strncmp(entry->d_name, CD_SAVE_NAME ".", sizeof(CD_SAVE_NAME)) == 0 &&
+		    strspn(entry->d_name + sizeof(CD_SAVE_NAME), "0123456789") ==
+			    strlen(entry->d_name + sizeof(CD_SAVE_NAME)))
 			(void)name_remove(dir, entry->d_name);
 	if (list)
 		closedir(list);
@@ -140,13 +137,13 @@ static int save_write(struct cd_effect *fx, int dir, char **ret_error)
 {
 	CL_CLEANUP_CLOSE int fd = -1;
 	json_t *result = NULL;
-	int rc = name_remove(dir, SAVE_PART);
+	int rc = name_remove(dir, CD_SAVE_PART);
 
 	taken_remove(dir);
-	rc = rc ? rc : name_remove(dir, SAVE_NAME);
+	rc = rc ? rc : name_remove(dir, CD_SAVE_NAME);
 	if (rc < 0)
 		return rc;
-	fd = openat(dir, SAVE_PART, O_WRONLY | O_CREAT | O_EXCL | O_NOFOLLOW | O_CLOEXEC, 0600);
+	fd = openat(dir, CD_SAVE_PART, O_WRONLY | O_CREAT | O_EXCL | O_NOFOLLOW | O_CLOEXEC, 0600);
 	if (fd < 0)
 		return -errno;
 	rc = cd_vmproc_call_fd(fx->vm.name,
@@ -163,7 +160,7 @@ static int save_write(struct cd_effect *fx, int dir, char **ret_error)
 			  (long long)json_integer_value(json_object_get(result, "paused_ms")));
 	} else if (rc != -ETIMEDOUT && rc != -EPIPE) {
 		/* It was refused, or failed and the VM runs on. */
-		(void)name_remove(dir, SAVE_PART);
+		(void)name_remove(dir, CD_SAVE_PART);
 	}
 	json_decref(result);
 	return rc;
@@ -183,7 +180,7 @@ static bool folders_again(const struct cd_effect *fx, int rc, int *root, int *di
 
 static void image_path(const struct cd_effect *fx, const char *name, char out[CD_PATH_MAX])
 {
-	cd_path(out, CD_PATH_MAX, CD_DIR_STORAGE, "%s/.holdfast/save/%s/%s", fx->save_volume, fx->vm.name, name);
+	cd_path(out, CD_PATH_MAX, CD_DIR_STORAGE, "%s/" CD_SAVE_DIR "/%s/%s", fx->save_volume, fx->vm.name, name);
 }
 
 /* The image that this generation was restored from is no longer read. */
@@ -295,7 +292,7 @@ static bool restore_begin(struct cd_effect *fx, int dir, const char *taken, cons
 	}
 	/* It was saved, or nobody would ask; whether it got its name may not have been heard. */
 	(void)save_settle(dir);
-	if (faccessat(dir, SAVE_NAME, R_OK, AT_SYMLINK_NOFOLLOW) < 0) {
+	if (faccessat(dir, CD_SAVE_NAME, R_OK, AT_SYMLINK_NOFOLLOW) < 0) {
 		cd_effect_failed(fx, errno, "%s: %s", path, strerror(errno));
 		return false;
 	}
@@ -330,7 +327,7 @@ void cd_effect_vm_restore(struct cd_effect *fx)
 		return;
 	}
 	taken_name(fx, taken);
-	image_path(fx, SAVE_NAME, path);
+	image_path(fx, CD_SAVE_NAME, path);
 	image_path(fx, taken, taken_path);
 	/* Asked again: it may be running already. */
 	here = cd_effect_vmm_here(fx);
@@ -368,9 +365,9 @@ void cd_effect_vm_restore(struct cd_effect *fx)
 static int save_remove(const struct cd_effect *fx)
 {
 	CL_CLEANUP_CLOSE int root = save_root_open(fx), dir = root < 0 ? root : save_dir_open(root, fx->vm.name);
-	int rc = dir < 0 ? dir : name_remove(dir, SAVE_PART);
+	int rc = dir < 0 ? dir : name_remove(dir, CD_SAVE_PART);
 
-	rc = rc ? rc : name_remove(dir, SAVE_NAME);
+	rc = rc ? rc : name_remove(dir, CD_SAVE_NAME);
 	if (rc == 0) {
 		taken_remove(dir);
 		(void)unlinkat(root, fx->vm.name, AT_REMOVEDIR);

@@ -16,6 +16,11 @@
 
 enum cd_dir { CD_DIR_RUN, CD_DIR_STATE, CD_DIR_STORAGE, CD_DIR_COROSYNC, CD_DIR_MULTIPATH };
 
+/* A saved VM's memory is CD_SAVE_DIR/VM/CD_SAVE_NAME on a volume.  A complete save may still be named CD_SAVE_PART, which then counts. */
+#define CD_SAVE_DIR  ".holdfast/save"
+#define CD_SAVE_NAME "image"
+#define CD_SAVE_PART CD_SAVE_NAME ".tmp"
+
 /* Borrowed for the life of the program. */
 const char *cd_path_dir(enum cd_dir dir);
 /* DIR/format...; aborts if longer than cap_bytes (names are bounded by cl_name_valid). */

@@ -14,6 +14,7 @@
 #include "clusterd/core/vm/settings/field.h"
 #include "clusterd/ctl/import/import.h"
 #include "clusterd/ctl/transfer.h"
+#include "clusterd/system/paths.h"
 #include "common/cl_cleanup.h"
 
 #define QUESTION_MS    60000
@@ -213,7 +214,7 @@ static int memory_place(const struct import *im, int volume_fd)
 
 	if (directory < 0)
 		return -errno;
-	(void)snprintf(path, sizeof(path), ".holdfast/save/%s/" CTL_TRANSFER_SAVED_NAME, im->name);
+	(void)snprintf(path, sizeof(path), CD_SAVE_DIR "/%s/" CD_SAVE_NAME, im->name);
 	return cl_file_rename(volume_fd, path_on_volume(&im->disks[im->n_disks - 1]), path,
 			      CL_FILE_SYNC);
 }
