@@ -1,10 +1,9 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """The requests that access.py sends: derived from verb_table.h, so a new verb is covered."""
 import os
-import re
+import runpy
 
-TABLE = os.path.join(os.path.dirname(os.path.abspath(__file__)),
-                     "../../clusterd/requests/verb_table.h")
+SOURCE = os.path.join(os.path.dirname(os.path.abspath(__file__)), "../..")
 MARK = "viewermark"  # in every text that the viewer invents; no exec or open may contain it
 AGENT = "ocf:test:recorder"
 HEADER = {"format": "holdfast-config", "version": 1}
@@ -34,27 +33,12 @@ POINTED = {
 BY_TYPE = {"s": [MARK], "i": [2000], "b": [True], "o": [{MARK: MARK}], "a": [[MARK]]}
 
 
-def hardware_members():
-    """The expansion of CORE_HARDWARE_MEMBERS."""
-    path = os.path.join(os.path.dirname(TABLE), "../core/vm/settings/fields.h")
-    with open(path, encoding="utf-8") as file:
-        rows = file.read().split("define CORE_VM_FIELDS")[1].split("#define")[0]
-    types = {"BOOL": "b", "SWITCH": "b", "NUMBER": "i"}
-    return " ".join(f'" {key}:{syntax if kind == "CHOICE" else types.get(kind, "s")}"'
-                    for kind, key, syntax
-                    in re.findall(r'^X\(\d+, \w+, (\w+), "(\w+)", "[^"]*", "([^"]*)"', rows, re.M))
-
-
 def verbs():
     """{verb: {member: type}} of every request that clusterd serves."""
-    with open(TABLE, encoding="utf-8") as file:
-        text = file.read().replace("CORE_HARDWARE_MEMBERS", hardware_members())
-    text = text.replace('" CORE_OS_CHOICES "', "none|linux|windows|bsd|other|windows-11")
-    rows = re.findall(r'^CD_(?:CHANGE|REQUEST)\("([^"]+)",\s*\w+,\s*((?:"[^"]*"\s*)+),', text, re.M)
-    if len(rows) != len(re.findall(r"^CD_(?:CHANGE|REQUEST)\(", text, re.M)):
-        raise RuntimeError("a row of verb_table.h was not understood")
-    return {verb: dict(word.split(":") for word in members.replace('"', "").split())
-            for verb, members in rows}
+    table = runpy.run_path(f"{SOURCE}/tests/compat/verb_table.py")["verbs"](SOURCE)
+    if not table:
+        raise RuntimeError(f"{SOURCE} has no verb_table.h")
+    return table
 
 
 def requests(verb, members):

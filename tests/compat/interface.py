@@ -8,16 +8,10 @@ import re
 import subprocess
 import sys
 
+from verb_table import read, verbs
+
 PROGRAMS = ("clusterd/clusterd", "csv/csvd", "vmm/vmm", "images/tool/hfimg", "scsi3pr/scsi3pr")
 FLAG = re.compile(r"(?<![\w-])--[a-z][a-z0-9-]*")
-
-
-def read(path):
-    """The file's text; a release may lack the file."""
-    if not os.path.exists(path):
-        return ""
-    with open(path, encoding="utf-8") as file:
-        return file.read()
 
 
 def usage(program, option="--help"):
@@ -42,17 +36,10 @@ def commands(build):
 
 
 def requests(source):
-    table = read(f"{source}/clusterd/requests/verb_table.h")
-    keys = re.findall(r'^X\(\d+, \w+, \w+, "(\w+)"', read(
-        f"{source}/clusterd/core/vm/settings/fields.h").partition("define CORE_VM_FIELDS")[2]
-        .partition("#define")[0], re.M)
-    table = table.replace("CORE_HARDWARE_MEMBERS", f'"{": ".join(keys)}:"')
-    table = table.replace("CORE_OS_CHOICES", '""')
-    row = r'^CD_(?:CHANGE|REQUEST)\("([^"]+)",\s*\w+,\s*((?:"[^"]*"\s*)+),'
-    for verb, members in re.findall(row, table, re.M):
+    table = verbs(source)
+    for verb, members in table.items():
         yield f"request {verb}"
-        for member in re.findall(r"(\w+):", members):
-            yield f"request {verb} {member}"
+        yield from (f"request {verb} {member}" for member in members)
     if not table:  # the first release lists them only in its documentation
         for cell in re.findall(r"^\| (`[^|]*)\|", read(f"{source}/docs/formats/ipc.md"), re.M):
             yield from (f"request {verb}" for verb in re.findall(r"`([a-z-]+)`", cell))
