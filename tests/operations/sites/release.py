@@ -76,6 +76,21 @@ def replies_of(c, site, other, vm):
     return found | ask("replica status", "replica failover {vm} --plan")
 
 
+def v5_moves(c):
+    """A running VM of machine type v5 moves to a site at level 10, and to no older one."""
+    c.do(DR, f"vm create fifth {' '.join(MACHINE)} --machine-type v5 --disk vol1/fifth.raw,size=1M")
+    c.do(DR, "vm start fifth")
+    c.do(DR, "replica enable fifth")
+    for node in DR, MAIN:
+        c.until(lambda node=node: c.replica(node, "fifth").get("state") == "ok")
+    if c.status(MAIN)["level"] < 10:
+        c.refused(DR, "replica failover fifth", "cannot resume machine type v5")
+    else:
+        c.do(DR, "replica failover fifth")
+        c.until(lambda: c.vm(MAIN, "fifth")["state"] == "running")
+    Existing(c, "fifth").remove()
+
+
 def release_replies(c):
     """Each site runs the same commands, and the newer one must answer with the release's keys."""
     old, new = replies_of(c, MAIN, DR, "older"), replies_of(c, DR, MAIN, "newer")
@@ -90,6 +105,7 @@ def release_replies(c):
     else:
         c.until(lambda: c.vm(MAIN, "newer")["state"] == "running")
         assert c.vm(MAIN, "newer")["machine_type"] == "v5"
+    v5_moves(c)
     for site, vm in (MAIN, "older"), (DR, "newer"):
         Existing(c, vm).remove()
         c.do(site, f"vm delete {vm}-copy")
