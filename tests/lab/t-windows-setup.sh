@@ -38,6 +38,7 @@ secure() {
 
 serial() {
 	say "without a display, and with a reboot inside the vmm"
+	on n1 sh -c "echo 200000 > $TIMER" # OVMF polls the serial port only on timer ticks
 	create --os windows --firmware uefi --no-display
 	must vm start w
 	install
