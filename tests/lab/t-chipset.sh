@@ -2,17 +2,18 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 # lab: nodes=1 luns=1
 # lab-long: 4 minutes
-# lab-parts: halt=1 smm
-# The chipset and tables of pc-6 under GRUB and Linux, in vmms without a cluster: configuration space, added vCPUs and
-# memory, migration and power-off.
+# lab-parts: halt=1 bios pic uefi smm timer
+# The chipset and tables of pc-6 under GRUB and Linux, in vmms without a cluster: configuration space, interrupt pins, hot-plug,
+# migration, reset and power-off.
 . "$(dirname "$0")/lib.sh"
 . "$LAB_DIR/shell-guest.sh"
 . "$LAB_DIR/uefi-vmm.sh"
 STAMPER=$BUILD_DIR/tests/lab/guest/stamper BIOS=/usr/share/seabios/bios-256k.bin
 generation=0
+vmms_end() { on n1 sh -c "for run in $D/[0-9]*; do flock -n \$run/lock true || kill -9 \$(cat \$run/vmm.pid); done"; }
 clean_up() {
 	[ $? = 0 ] || on n1 tail -n 20 "$D/$generation/log" "$D/$generation/serial.log"
-	on n1 sh -c "for run in $D/[0-9]*; do flock -n \$run/lock true || kill -9 \$(cat \$run/vmm.pid); done"
+	vmms_end
 	rm -rf "$W"
 }
 trap clean_up EXIT
@@ -51,7 +52,7 @@ halt() {
 }
 
 no_complaint() {
-	prints_nothing "Linux accepts the platform" guest "dmesg | grep -i 'ACPI.*\(Error\|Warning\)\|Firmware Bug\|MP-BIOS\|t claim\|configuration invalid\|no space for\|failed to assign\|no GSI\|t derive routing\|nobody cared\|not reserved'"
+	prints_nothing "Linux accepts the platform" guest "dmesg | grep -i 'ACPI.*\(Error\|Warning\)\|Firmware Bug\|MP-BIOS\|t claim\|configuration invalid\|no space for\|failed to assign\|no GSI\|t derive routing\|nobody cared\|not reserved\|it overlaps'"
 }
 disks_answer() { is 3 "$(guest 'for d in /dev/nvme0n1 /dev/sd[ab]; do dd if=$d bs=512 count=1 iflag=direct status=none | wc -c; done | grep -c 512')" "$1"; }
 
@@ -69,7 +70,6 @@ boot() {  # boot JSON-MEMBERS [MORE-DISKS]
 	shell_ready
 	wait_for 120 "the guest has all disks" guest_has 'ls /sys/block | grep -c "^[sv]d\|^nvme"' ^4
 	mentions "PNP0A08*MMCONFIG" "$(guest 'ls /sys/bus/acpi/devices; cat /proc/iomem' | sed s/ECAM/MMCONFIG/ | xargs)"
-	mentions "OS now controls" "$(guest 'dmesg | grep _OSC')"
 	is 4096 "$(guest 'cat /sys/bus/pci/drivers/virtio-pci/0000:00:02.0/config | wc -c')" "virtio-rng has the extended configuration space"
 	no_complaint
 	disks_answer "each disk answers"
@@ -82,6 +82,11 @@ grows_and_moves() {
 	machine="\"added_mib\":128,$rest"
 	migrate
 	disks_answer "each disk answers after a migration"
+	vmm net-tap name=hot , hotplug net=15 'device={"tap":"hot","mac":"52:54:00:4d:49:7c","e1000e":true}' || fail hotplug
+	on n1 ip link set hot up master vmbr0 || fail "the tap"
+	wait_for 120 "a hot-plugged NIC passes frames" guest_has "ip link set eth1 up; arping -D -c 1 -I eth1 $GUEST" "reply from"
+	vmm hotplug net=15 || fail "the guest does not release the NIC"
+	is "eth0 lo" "$(guest 'ls /sys/class/net' | xargs)" "the NIC is unplugged"
 	no_complaint
 }
 
@@ -90,12 +95,52 @@ power_off() {
 	powers_off "Linux powers the VM off"
 }
 
+bios_boot() {  # bios_boot "KERNEL ARGUMENTS"
+	on n1 sh -c "echo 200 > $TIMER" # KVM's default
+	kernel_make
+	rm -f "$W/linux"
+	"$LAB_DIR/guest/mkdisk" "$W/g/vmlinuz" "$W/g/initrd" "$KERNEL_ARGUMENTS $1" "$W/linux" && push n1 "$W/linux" $D/linux || fail "the guest"
+	boot "\"cpus\":2,\"memory_mib\":192,\"firmware\":\"$D/bios\",\"boot_order\":[{\"disk\":0}]"
+}
+
+bios() {
+	bios_boot ""
+	mentions "OS now controls" "$(guest 'dmesg | grep _OSC')"
+	guest 'echo 0 > /sys/bus/pci/slots/3/power'
+	wait_for 120 "a disk that the guest ejects is offered again" guest_has 'dmesg | grep -c "nvme.*pci function"' ^2
+	guest 'touch /old; (sleep 1; reboot -f) < /dev/null > /dev/null 2>&1 & :'
+	wait_for 600 "the guest has booted again" guest_has 'ls /old || ls /dev/nvme0n1' ^/dev
+	grows_and_moves
+	power_off
+}
+
+timer() {
+	bios_boot "lapic=notscdeadline noapictimer hpet=disable"
+	wait_for 60 "the PIT interrupts on pin 2" guest_has 'cat /proc/interrupts' '^ *0: *[1-9][0-9][0-9].*IO-APIC *2-edge'
+}
+
+# Without messages and the I/O APIC, the link devices route every interrupt to the 8259s.
+pic() {
+	bios_boot "noapic pci=nomsi"
+	prints_nothing "only the 8259s interrupt" guest 'grep "IO-APIC\|PCI-MSI" /proc/interrupts'
+	migrate
+	disks_answer "each disk answers after a migration"
+	power_off
+}
+
 uefi_linux() {  # uefi_linux [JSON-MEMBERS]
 	uefi_ready n1
 	kernel_make
 	signed_disk_make $D/linux
 	on n1 sh -c "rm -f $D/nvram; truncate -s 8M $D/nvram"
 	boot "\"cpus\":2,\"memory_mib\":384,\"firmware\":\"$D/code\",\"vars\":\"$OVMF/OVMF_VARS_4M.fd\"${1:+,$1}" ",{\"file\":\"$D/nvram\",\"nvram\":true}"
+}
+
+uefi() {
+	KERNEL_ARGUMENTS+=" pci=nomsi" uefi_linux
+	mentions "IO-APIC*20-fasteoi" "$(guest 'cat /proc/interrupts' | xargs)"
+	grows_and_moves
+	power_off
 }
 
 smm() {
@@ -108,4 +153,5 @@ smm() {
 
 for part in $(parts); do
 	$part
+	vmms_end
 done

@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 # lab: own
 # lab-long: 4 minutes
-# lab-parts: bios=2 uefi
+# lab-parts: bios=2 uefi secure
 # The survey guest boots on pc-6 and on QEMU's q35 with KVM, with the same devices. Each difference between what it sees there must be in q35/differences.md.
 # The surveys stay in $BUILD_DIR/q35-surveys, for q35/compare.py.
 . "$(dirname "$0")/lib.sh"
