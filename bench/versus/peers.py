@@ -17,6 +17,7 @@ BRIDGE = "hfbench0"
 HOST = "10.98.0.1"
 PEERS = ("vmm", "qemu")
 BIOS, UEFI, VARS = "/usr/share/seabios/bios-256k.bin", "/usr/share/OVMF/OVMF_CODE_4M.fd", "/usr/share/OVMF/OVMF_VARS_4M.fd"
+VIDEO_BIOS = "/usr/share/seabios/vgabios-stdvga.bin"
 
 
 def read(path):
@@ -27,7 +28,7 @@ def read(path):
 class Guest:
     """One machine.  Each process that runs it has a folder and a tap of its own: process() describes the next one.
 
-    boot: "direct", "microvm" (for our vmm the same as direct), "bios" or "uefi"; these two boot the first disk.
+    boot: "direct", "bios" or "uefi"; these two boot the first disk.
     clocks: our vmm's lease depends on so many. With 2, as on a virtual node, it transmits by itself.
     inbox: the NIC is an e1000e, the second disk SATA and the third NVMe.
     """
@@ -39,7 +40,7 @@ class Guest:
         self.append = "console=ttyS0 quiet " + (f"hf.ip={self.address}/24 hf.ram_mib=1 hf.interval_ms=1000" if net else "hf.idle=1")
         self.disks = ([] if boot in ("bios", "uefi") else [f"{bench.dir}/disk{number}"]) + list(disks)
         self.dir = self.tap = None
-        self.as_created = False  # the machine that `vm create` gives, with its slots
+        self.as_created = False  # the machine and the devices that `vm create` gives; with firmware, also a display
         self.generation, self.clocks, self.inbox = 0, clocks, inbox
         bench.sh(f"truncate -s 16M {bench.dir}/disk{number}")
 
@@ -62,7 +63,10 @@ class Guest:
                   "nets": [{"tap": self.tap, "bridge": BRIDGE, "mac": self.mac, "offload": True, "queues": min(self.cpus, 4)}] * self.net,
                   "run_dir": f"{self.dir}/run"}
         if self.as_created:
-            config.update(machine="direct-6" if "kernel" in boot else "pc-6", slots=True, cd_drives=2, generation_id=config["uuid"])
+            config.update(machine="direct-6" if "kernel" in boot else "pc-6", slots=True, cd_drives=2, generation_id=config["uuid"],
+                          agent=True, panic=True, watchdog=True)
+            if "firmware" in boot:
+                config.update(display=True, boot_order=[{"disk": 0}], **{"video_rom": f"{d}/video"} if self.boot == "bios" else {})
         if self.clocks:
             config["lease"] = f"{self.dir}/lease"
             self.bench.lab.put(self.bench.node, config["lease"], struct.pack("8s4Q4056x", b"HFLEASE1", 1 << 40, 0, 0, self.clocks - 1 << 40))
@@ -72,17 +76,24 @@ class Guest:
         return f"{d}/vmm --foreground --config {self.dir}/config.json"
 
     def qemu(self):
-        d, queues, micro = self.bench.dir, min(self.cpus, 4), self.boot == "microvm"
+        d, queues = self.bench.dir, min(self.cpus, 4)
         boot = {"bios": f"-bios {d}/bios",
                 "uefi": f"-drive if=pflash,format=raw,readonly=on,file={d}/uefi -drive if=pflash,format=raw,file=vars"}.get(
             self.boot, f"-kernel {d}/vmlinuz -initrd {d}/initrd -append '{self.append}'")
-        words = [f"qemu-system-x86_64 -M {'microvm' if micro else 'q35'} -accel kvm -cpu host -nodefaults -no-user-config -display none",
+        words = ["qemu-system-x86_64 -M q35 -accel kvm -cpu host -nodefaults -no-user-config -display none",
                  f"-smp {self.cpus} -m {self.memory} {boot} -serial file:run/serial.log -qmp unix:run/qmp,server=on,wait=off"]
         # With this serial number the test guest does not probe the vmm's generation port, which faults under QEMU on emulated SVM.
         for i, disk in enumerate(self.disks):
-            device = ("ide-hd", "nvme")[i - 1] if self.inbox and i else f"virtio-blk-{'device' if micro else 'pci'}"
+            device = ("ide-hd", "nvme")[i - 1] if self.inbox and i else "virtio-blk-pci"
             words.append(f"-drive if=none,id=d{i},file={disk},format={disk.rsplit('.')[-1] if disk.endswith(('.vhdx', '.qcow2')) else 'raw'},cache=none,aio=native"
-                         f" -device {device},drive=d{i},serial=gen-1")
+                         f" -device {device},drive=d{i},serial=gen-1{',bootindex=0' * (self.as_created and not i)}")
+        if self.as_created:  # the same devices, but without our bridges for hot-plug
+            devices = ["virtio-serial-pci", "virtconsole", "virtio-rng-pci", "virtio-serial-pci", "virtserialport", "pvpanic-pci", "i6300esb",
+                       "vmgenid", "ide-cd,bus=ide.0", "ide-cd,bus=ide.1"]
+            if self.boot != "direct":
+                devices += ["VGA", "qemu-xhci", "usb-tablet"]
+                words.append("-vnc unix:run/vnc")
+            words += [f"-device {device}" for device in devices]
         if self.inbox:
             words.append(f"-netdev tap,id=n,ifname={self.tap},script={d}/tap-up,downscript=no -device e1000e,netdev=n,mac={self.mac},romfile=")
         elif self.net:

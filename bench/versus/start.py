@@ -1,9 +1,10 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-"""From the start of the process to the guest's init, and what the process needs beside the guest's memory then."""
+"""From the start of the process to the guest's init, and what the VM's processes need beside the guest's memory then."""
 
-TITLE = "A guest of 256 MiB that is given its kernel; QEMU as microvm"
-# Of all mappings but the guest's memory.
-PRIVATE = "awk '/^Size:/ { own = $2 < 262144 } /^Private_Dirty:/ && own { sum += $2 } END { print sum / 1024 }' /proc/$(cat pid)/smaps"
+TITLE = "A guest of 256 MiB that is given its kernel; the default machine type, and QEMU as q35"
+# Of all mappings but the guest's memory, in the process and its children.  A page that they share counts once.
+PRIVATE = ("for p in $(cat pid) $(cat /proc/$(cat pid)/task/*/children); do cat /proc/$p/smaps; done |"
+           " awk '/^Size:/ { own = $2 < 262144 } /^Pss_Dirty:/ && own { sum += $2 } END { print sum / 1024 }'")
 
 
 def boot(bench, which, **machine):
@@ -18,4 +19,4 @@ def boot(bench, which, **machine):
 
 
 def measure(bench):
-    return bench.rows(lambda which: boot(bench, which, boot="microvm"), ("start to init", "ms", False, 0.5), ("private memory", "MiB", False, 0.4))
+    return bench.rows(lambda which: boot(bench, which), ("start to init", "ms", False, 0.35), ("private memory", "MiB", False, 0.15))
