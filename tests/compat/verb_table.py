@@ -4,6 +4,7 @@ import os
 import re
 
 TYPES = {"BOOL": "b", "SWITCH": "b", "NUMBER": "i"}
+OS_CHOICES = "none|linux|windows|bsd|other|windows-11"
 
 
 def read(path):
@@ -18,6 +19,7 @@ def hardware_members(source):
     """The expansion of CORE_HARDWARE_MEMBERS."""
     rows = read(f"{source}/clusterd/core/vm/settings/fields.h")
     rows = rows.partition("define CORE_VM_FIELDS")[2].partition("#define")[0]
+    rows = rows.replace("CORE_OS_CHOICES", f'"{OS_CHOICES}"')
     return " ".join(f'" {key}:{syntax if kind == "CHOICE" else TYPES.get(kind, "s")}"'
                     for kind, key, syntax
                     in re.findall(r'^X\(\d+, \w+, (\w+), "(\w+)", "[^"]*", "([^"]*)"', rows, re.M))
@@ -27,7 +29,7 @@ def verbs(source):
     """{verb: {member: type}} of every request that clusterd serves; empty for the first release."""
     text = read(f"{source}/clusterd/requests/verb_table.h")
     text = text.replace("CORE_HARDWARE_MEMBERS", hardware_members(source))
-    text = text.replace('" CORE_OS_CHOICES "', "none|linux|windows|bsd|other|windows-11")
+    text = text.replace('" CORE_OS_CHOICES "', OS_CHOICES)
     rows = re.findall(r'^CD_(?:CHANGE|REQUEST)\("([^"]+)",\s*\w+,\s*((?:"[^"]*"\s*)+),', text, re.M)
     if len(rows) != len(re.findall(r"^CD_(?:CHANGE|REQUEST)\(", text, re.M)):
         raise RuntimeError("a row of verb_table.h was not understood")
