@@ -45,11 +45,11 @@ serial() {
 	say "a blank first disk does not hide the system on another"
 	must vm stop w --force
 	must vm delete w --keep-disks
-	must vm create w --os windows --firmware uefi --memory 160M --disk vol1/blank.img,size=4M --disk vol1/w.img --cdrom vol1/setup.iso --boot cdrom
+	must vm create w --os windows --firmware uefi --memory 160M --disk vol1/blank.img,size=4M --disk vol1/w.img --disk vol1/w.nvram,nvram --cdrom vol1/setup.iso --boot cdrom
 	must vm start w
 	ends_with "no key,installed"
 	vm_discard w
-	on n1 rm -f $V/w.img
+	on n1 rm -f $V/w.img $V/w.nvram
 }
 
 bios() {
