@@ -19,7 +19,7 @@ def hardware_members(source):
     """The expansion of CORE_HARDWARE_MEMBERS."""
     rows = read(f"{source}/clusterd/core/vm/settings/fields.h")
     rows = rows.partition("define CORE_VM_FIELDS")[2].partition("#define")[0]
-    rows = rows.replace("CORE_OS_CHOICES", f'"{OS_CHOICES}"')
+    rows = rows.replace("CORE_OS_SYNTAX", f'"{OS_CHOICES}"')
     return " ".join(f'" {key}:{syntax if kind == "CHOICE" else TYPES.get(kind, "s")}"'
                     for kind, key, syntax
                     in re.findall(r'^X\(\d+, \w+, (\w+), "(\w+)", "[^"]*", "([^"]*)"', rows, re.M))
