@@ -53,6 +53,7 @@ serial() {
 }
 
 bios() {
+	on n1 sh -c "echo 200 > $TIMER" # KVM's default: the prompt counts timer ticks
 	create --os windows --no-display --boot cdrom
 	must vm start w
 	install
