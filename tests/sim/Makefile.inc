@@ -11,7 +11,7 @@ endif
 simulator_sources = \
 	tests/sim/act.c tests/sim/balance.c tests/sim/memory.c tests/sim/calm.c tests/sim/checkpoint.c tests/sim/cpg.c tests/sim/disk.c tests/sim/edit.c tests/sim/transfer.c tests/sim/effects.c tests/sim/effects_do.c tests/sim/grow.c tests/sim/history.c \
 	tests/sim/keys.c tests/sim/lease.c tests/sim/level.c tests/sim/level.h tests/sim/lun.c tests/sim/machine.c tests/sim/main.c tests/sim/maintain.c tests/sim/mutants.c tests/sim/net.c \
-	tests/sim/oracle.c tests/sim/plan.c tests/sim/plan.h tests/sim/policy.c tests/sim/power.c tests/sim/processor.c tests/sim/qnetd.c tests/sim/quarantine.c tests/sim/service.c \
+	tests/sim/oracle.c tests/sim/plan.c tests/sim/plan.h tests/sim/policy.c tests/sim/power.c tests/sim/processor.c tests/sim/qnetd.c tests/sim/quarantine.c tests/sim/reservation.c tests/sim/reservation.h tests/sim/service.c \
 	tests/sim/shrink.c tests/sim/shutdown.c tests/sim/shutdown.h tests/sim/spare.c tests/sim/lungrow.c tests/sim/sim.h \
 	tests/sim/harm.c tests/sim/harm.h tests/sim/year.c \
 	tests/sim/pulses.c tests/sim/pulses.h tests/sim/pulses_plan.c \

@@ -4,6 +4,7 @@
 #include "tests/sim/outage.h"
 #include "tests/sim/sim.h"
 #include "tests/sim/pulses.h"
+#include "tests/sim/reservation.h"
 
 #include <string.h>
 
@@ -314,6 +315,7 @@ static void vm_create(uint8_t node, unsigned vm)
 	cmd->vm.disks[0].size_bytes = 1 << 20;
 	sim_policy_create(cmd, vm);
 	sim_processor_create(cmd, vm);
+	sim_reservation_create(cmd);
 	sim_memory_wish(cmd);
 	sim_command(node, PLAN_VM_CREATE, (uint8_t)vm, false, cmd);
 }

@@ -12,6 +12,7 @@
 #include "tests/sim/vm_power.h"
 #include "tests/sim/outage.h"
 #include "tests/sim/redirect.h"
+#include "tests/sim/reservation.h"
 
 #include <string.h>
 
@@ -199,6 +200,7 @@ void sim_maintain_trace(uint8_t node, const struct core_trace *trace)
 	sim_grace_trace(&r->st, trace);
 	sim_balance_trace(&r->st, trace);
 	sim_policy_trace(&r->st, trace);
+	sim_reservation_trace(&r->st, trace);
 }
 
 /* ---- I14 ------------------------------------------------------------------------------------ */

@@ -296,6 +296,7 @@ static const struct {
 	{ 1192, "a standby stays in the way of its anti-affinity mate if it also takes the memory" },
 	{ 1193, "the blank overlay of a checkpoint in progress counts as formatted" },
 	{ 1194, "a query that overtakes a restore discards the saved state" },
+	{ 1195, "a failover waits for the VM's CPU reservation" },
 };
 
 /* What seeds meet less than once in a few hundred runs has a scenario that names it. */

@@ -35,6 +35,7 @@
 #include "tests/sim/level.h"
 #include "tests/sim/outage.h"
 #include "tests/sim/redirect.h"
+#include "tests/sim/reservation.h"
 
 #include <string.h>
 
@@ -708,7 +709,7 @@ bool sim_oracle_converged(bool say, bool all)
 		/* Its policy may leave it no node but the one whose paths are gone, or one less than it named. */
 		if ((vm->state == CORE_VM_WAITING || vm->state == CORE_VM_QUICK) && vm->cause.reason == CORE_WHY_VM_NO_ROOM &&
 		    (mute_anywhere(st, vm) || (vm->policy.possible && removed_once()) || sim_processor_strands(st, vm) ||
-		     sim_memory_strands(st, vm)))
+		     sim_memory_strands(st, vm) || sim_reservation_strands(st, vm)))
 			continue;
 		if (vm->state != (vm->run ? CORE_VM_RUNNING : CORE_VM_STOPPED))
 			WAITS("VM %s is %s: %s", vm->config.name, core_vm_state_name(vm->state),

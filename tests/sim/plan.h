@@ -143,7 +143,8 @@ enum plan_play {
 	PLAN_PLAYS_STANDBY = 1 << 12,	 /* VMs are fault-tolerant (standby.c) */
 	PLAN_PLAYS_YEAR = 1 << 13,	 /* the only fault is an ordinary event (year.c) */
 	PLAN_PLAYS_HEARTBEATS = 1 << 14, /* a lost node whose disk heartbeat advances is awaited; else it is fenced at once */
-	PLAN_PLAYS_ALL = (1 << 15) - 1,
+	PLAN_PLAYS_RESERVATIONS = 1 << 15, /* VMs have CPU reservations (reservation.c) */
+	PLAN_PLAYS_ALL = (1 << 16) - 1,
 };
 
 enum plan_witness { PLAN_NO_WITNESS, PLAN_SLOTS, PLAN_QNETD, PLAN_TIE_BREAK };

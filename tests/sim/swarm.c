@@ -383,6 +383,8 @@ void plan_make(struct plan *plan, uint64_t seed, uint32_t nodes, uint32_t fault_
 	plan->plays = seed % 8 == 2 ? PLAN_PLAYS_MEMORY : seed % 16 == 12 ? PLAN_PLAYS_PROCESSORS : seed % 16 == 7 ? PLAN_PLAYS_EDITS :
 		      seed % 16 == 3 ? PLAN_PLAYS_CHECKPOINTS : seed % 16 == 15 ? PLAN_PLAYS_TRANSFERS :
 		      seed % 16 == 11 && plan->volumes == 2 ? PLAN_PLAYS_RAW : 0;
+	if (seed % 32 == 14 && !plan->level)
+		plan->plays |= PLAN_PLAYS_RESERVATIONS;
 	if (seed / 16 % 8 == 1)
 		plan->plays |= PLAN_PLAYS_VM_POWER;
 	if (seed / 7 % 4 == 1)

@@ -38,6 +38,13 @@ void core_cpu_reservation_check(const struct core_state *st, const struct core_v
 	}
 }
 
+bool core_cpu_reservation_awaited(const struct core_state *st, const struct core_vm *vm)
+{
+	const struct core_job *task = core_job_find(st, vm->job);
+
+	return CORE_MUTANT(1195) || (task && task->command == CORE_CMD_VM_START && !vm->prefer);
+}
+
 void core_cpu_reservation_note(struct core_state *st, const struct core_room *room,
 			       const struct core_vm *vm, uint8_t node)
 {

@@ -26,6 +26,9 @@ static inline uint32_t core_cpu_unreserved(const struct core_node *n, uint32_t r
 /* Refuses a higher reservation that a node of the VM cannot provide. */
 void core_cpu_reservation_check(const struct core_state *st, const struct core_vm *vm,
 				uint32_t reservation, struct core_answer *ans);
+/* Only `vm start` waits for a reservation.  A reboot and the arrival from another site have tasks,
+ * too. */
+bool core_cpu_reservation_awaited(const struct core_state *st, const struct core_vm *vm);
 /* Raises an event if the start of the VM, which room already counts, overcommits the node. */
 void core_cpu_reservation_note(struct core_state *st, const struct core_room *room,
 			       const struct core_vm *vm, uint8_t node);

@@ -57,9 +57,8 @@ static uint8_t start_place(const struct core_state *st, struct core_room *room, 
 		return vm->prefer;
 	if (vm->avoid)
 		node = core_room_place(st, room, index, CORE_NODE_BIT(vm->avoid));
-	/* Only an operator's start waits for its CPU reservation.  A reboot has a job too, but also a node. */
 	if (!node)
-		node = vm->job && !vm->prefer ? core_room_place(st, room, index, 0) : core_room_rescue(st, room, index, 0);
+		node = core_cpu_reservation_awaited(st, vm) ? core_room_place(st, room, index, 0) : core_room_rescue(st, room, index, 0);
 	*ret_why = core_place_preferred(vm, node) ? CORE_WHY_VM_PLACED_PREFERRED : CORE_WHY_VM_PLACED;
 	return node;
 }
