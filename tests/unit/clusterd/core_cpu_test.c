@@ -145,6 +145,21 @@ static void failover_does_not_wait(void)
 	CU_ASSERT_EQUAL(reserve("a", 200), 0);
 }
 
+/* The other site has already given the VM up. */
+static void arrival_does_not_wait(void)
+{
+	struct core_vm *vm;
+
+	full_cluster();
+	create("d", 1, 61);
+	vm = &st.vms[core_vm_index(&st, flow_vm("d"))];
+	vm->transfer.step = CORE_TRANSFER_WHOLE;
+	vm->transfer.arrival = CORE_ARRIVAL_ENDED;
+	CU_ASSERT_EQUAL(send(CORE_CMD_VM_CLAIM, "d", 0), 0);
+	flow_settle(0);
+	CU_ASSERT_EQUAL(vm->state, CORE_VM_RUNNING);
+}
+
 static void failover_prefers_a_fit(void)
 {
 	full_cluster();
@@ -188,5 +203,6 @@ UNIT_MAIN("core CPU", { "a start is admitted", start_is_admitted },
 	  { "a change is admitted", change_is_admitted },
 	  { "migrations, drains and spare capacity", moves_are_admitted },
 	  { "a failover does not wait", failover_does_not_wait },
+	  { "nor does an arrival from another site", arrival_does_not_wait },
 	  { "a failover prefers a node where it fits", failover_prefers_a_fit },
 	  { "one NUMA node is preferred", one_numa_node_is_preferred })
