@@ -13,9 +13,10 @@
 #include "clusterd/system/paths.h"
 
 /* Short, because a pause or a freeze waits until throttled vCPUs have run once more. */
-#define PERIOD_US     20000u
-#define THREAD_WEIGHT 100u /* what the kernel gives a thread beside a cgroup */
-#define THROTTLED     "throttled_usec "
+#define PERIOD_US	  20000u
+#define QUOTA_US(percent) ((percent) * (PERIOD_US / 100))
+#define THREAD_WEIGHT	  100u /* what the kernel gives a thread beside a cgroup */
+#define THROTTLED	  "throttled_usec "
 
 static int directory_of(const char *vm, char out[CD_PATH_MAX])
 {
@@ -45,7 +46,7 @@ static int limit_write(const char *directory, unsigned percent)
 {
 	char text[32];
 
-	(void)snprintf(text, sizeof(text), "%u %u", percent * (PERIOD_US / 100), PERIOD_US);
+	(void)snprintf(text, sizeof(text), "%u %u", QUOTA_US(percent), PERIOD_US);
 	return text_write(directory, "cpu.max", percent ? text : "max");
 }
 
@@ -80,6 +81,26 @@ int cd_cgroup_cpu_set(const char *vm, const struct cd_cgroup_cpu *cpu,
 	rc = rc < 0 ? rc : number_write(directory, "cpu.weight", cpu->weight);
 	rc = rc < 0 ? rc : limit_write(directory, cpu->total_limit);
 	return rc < 0 ? rc : vcpus_limit(directory, cpu, threads);
+}
+
+/* "max" reads as 0. */
+static bool number_is(const char *directory, const char *file, unsigned number)
+{
+	char text[32];
+
+	return cl_attribute_read(text, sizeof(text), "%s/%s", directory, file) >= 0 &&
+	       strtoul(text, NULL, 10) == number;
+}
+
+bool cd_cgroup_cpu_holds(const char *vm, const struct cd_cgroup_cpu *cpu)
+{
+	char directory[CD_PATH_MAX];
+
+	return directory_of(vm, directory) >= 0 &&
+	       number_is(directory, "cpu.weight", cpu->weight) &&
+	       number_is(directory, "cpu.max", QUOTA_US(cpu->total_limit)) &&
+	       (!cpu->vcpu_limit ||
+		number_is(directory, CD_CGROUP_VCPUS "/cpu.max", QUOTA_US(cpu->vcpu_limit)));
 }
 
 static uint64_t throttled_us(const char *directory, const char *child)

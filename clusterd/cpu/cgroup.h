@@ -20,6 +20,8 @@ struct cd_cgroup_cpu {
 /* 0 or -errno; -ENOENT without the controller. */
 int cd_cgroup_cpu_set(const char *vm, const struct cd_cgroup_cpu *cpu,
 		      const struct cd_threads *threads);
+/* Whether the kernel still has these values: another program may have changed the cgroup. */
+bool cd_cgroup_cpu_holds(const char *vm, const struct cd_cgroup_cpu *cpu);
 /* UINT64_MAX without the controller. */
 uint64_t cd_cgroup_throttled_us(const char *vm);
 

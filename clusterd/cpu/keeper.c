@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * See keeper.h.  Level-triggered: a worker compares what each vmm should have with what it was last
- * given.  A restarted clusterd knows nothing, and so sets everything once more.  No vmm is asked
- * anything, so this also works for the vmm of an older release.
+ * given, and now and then with its cgroup.  A restarted clusterd knows nothing, and so sets
+ * everything once more.  No vmm is asked anything, so this also works for the vmm of an older
+ * release.
  */
 #include "clusterd/cpu/keeper.h"
 
@@ -205,7 +206,8 @@ static void vm_apply(unsigned i, struct vm_state *vm, uint64_t period_ms)
 	if (wish->limit && period_ms)
 		realtime_check(wish, vm, wanted.pid, period_ms);
 	if (memcmp(&wanted, &vm->given, sizeof(wanted)) == 0 &&
-	    !(period_ms && (vm->cpu_rc || vm->affinity_rc)))
+	    (!period_ms ||
+	     (!vm->cpu_rc && !vm->affinity_rc && cd_cgroup_cpu_holds(wish->name, &wanted.cpu))))
 		return;
 	cd_threads_read(wanted.pid, &threads);
 	vm->cpu_rc = cd_cgroup_cpu_set(wish->name, &wanted.cpu, &threads);
@@ -223,6 +225,7 @@ static void pass_run(struct cd_job *job)
 	const uint64_t period_ms =
 		now_ms - keeper.measured_ms >= PASS_MS ? now_ms - keeper.measured_ms : 0;
 	int cpu_rc = 0, affinity_rc = 0;
+	bool configured = false;
 
 	if (period_ms)
 		keeper.measured_ms = now_ms;
@@ -239,11 +242,12 @@ static void pass_run(struct cd_job *job)
 		if (!*vm)
 			abort();
 		vm_apply(i, *vm, period_ms);
-		if (wish->limit || wish->reservation || wish->weight != CORE_CPU_WEIGHT)
-			cpu_rc = MIN(cpu_rc, (*vm)->cpu_rc);
+		configured |= wish->limit || wish->reservation || wish->weight != CORE_CPU_WEIGHT;
+		cpu_rc = MIN(cpu_rc, (*vm)->cpu_rc);
 		affinity_rc = MIN(affinity_rc, (*vm)->affinity_rc);
 	}
-	cd_unapplied_note(CD_UNAPPLIED_CPU, cpu_rc);
+	/* Weights are relative, so one VM's setting depends on the cgroups of all. */
+	cd_unapplied_note(CD_UNAPPLIED_CPU, configured ? cpu_rc : 0);
 	cd_unapplied_note(CD_UNAPPLIED_AFFINITY, affinity_rc);
 }
 

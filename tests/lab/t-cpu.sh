@@ -50,6 +50,7 @@ weights() {
 	mentions "Not applied" "$(ctl n1 vm show b)"
 	on n1 sh -c "echo +cpu > $CGROUPS/cgroup.subtree_control" || fail "the cpu controller is missing"
 	becomes 250 cgroup n1 a cpu.weight
+	becomes 1000 cgroup n1 b cpu.weight
 	becomes false warns
 }
 
