@@ -83,14 +83,16 @@ for address in $FIRST $SECOND; do wait_for 200 "the channel to $address carries 
 say "one channel of the VM's node is cut under load"
 drop "iifname n2-storage ip daddr $SECOND"
 wait_for 120 "the loss shows" channels_are n2 "$FIRST"
-wait_for 300 "n2 is evicted, and the fence waits for a proof" has_event n1 FENCE_SHARE_WAITS
+# Linux stops using the channel after a while. Until then, the node's checks or the guest's writes take it.
+stalls() { has_event n1 FENCE_SHARE_WAITS || has_event n1 VM_STORAGE_PAUSED; }
+wait_for 300 "n2 is evicted and the fence waits for a proof, or the VM is paused" stalls
 # losetup would wait for the share.
 not_taken_over() { [ "$(vm_place w n1)" != n1 ] && on n2 sh -c 'ls -d /sys/block/loop*/loop' > /dev/null; }
 throughout 15 "n2 still has writes in flight, so the VM starts nowhere else" not_taken_over
 cluster_heal
-wait_for 400 "n2 releases the share" has_event n1 FENCE_SHARE_DONE
 wait_for 400 "the guest writes again" guest_writes $GUEST
 wait_for 400 "both nodes are up" all_up 2
+! has_event n1 FENCE_SHARE_WAITS || has_event n1 FENCE_SHARE_DONE || fail "n2 is back, and has not released the share"
 wait_for 200 "both nodes have the volume" registered
 wait_for 120 "n2 has two channels again" channels_are n2 "$FIRST $SECOND"
 wait_for 120 "the client has more acknowledgements" more_than "$(acks)"
