@@ -53,6 +53,10 @@ def settings(p):
     p.shots("settings")
     p.press("Discard pending changes")
     p.until("nothing is pending", lambda: not vm(p, name)["pending"])
+    fill(p, "Edit…", "Save", "[data-key='CPU resources']", cpu_weight="200", cpu_limit="150")
+    p.go(f"vm/{name}")
+    p.says("weight 200, limit 150%")
+    p.shots("cpu-resources")
 
 
 def wizard(p, name, source, *steps):
