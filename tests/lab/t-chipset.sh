@@ -75,6 +75,16 @@ boot() {  # boot JSON-MEMBERS [MORE-DISKS]
 	disks_answer "each disk answers"
 }
 
+nic_comes_and_goes() {  # nic_comes_and_goes SLOT
+	local client
+	client=$(client ip -o route get "$GUEST" | sed 's/.* src \([0-9.]*\).*/\1/')
+	vmm net-tap "name=hot$1" , hotplug "net=$1" "device={\"tap\":\"hot$1\",\"mac\":\"52:54:00:4d:49:7c\",\"e1000e\":true}" || fail hotplug
+	on n1 ip link set "hot$1" up master vmbr0 || fail "the tap"
+	wait_for 60 "a hot-plugged NIC passes frames" guest_has "echo 1 > /proc/sys/net/ipv4/conf/all/arp_ignore; ip link set eth1 up; arping -D -c 1 -I eth1 $client" "reply from"
+	vmm hotplug "net=$1" || fail "the guest does not release the NIC"
+	is "eth0 lo" "$(guest 'ls /sys/class/net' | xargs)" "the NIC is unplugged"
+}
+
 grows_and_moves() {
 	vmm hotplug cpus=2 added_mib=128 || fail hotplug
 	wait_for 120 "the added vCPU is online" guest_has 'cd /sys/devices/system/cpu; echo 1 > cpu1/online; cat online' 0-1
@@ -82,11 +92,8 @@ grows_and_moves() {
 	machine="\"added_mib\":128,$rest"
 	migrate
 	disks_answer "each disk answers after a migration"
-	vmm net-tap name=hot , hotplug net=15 'device={"tap":"hot","mac":"52:54:00:4d:49:7c","e1000e":true}' || fail hotplug
-	on n1 ip link set hot up master vmbr0 || fail "the tap"
-	wait_for 120 "a hot-plugged NIC passes frames" guest_has "ip link set eth1 up; arping -D -c 1 -I eth1 $GUEST" "reply from"
-	vmm hotplug net=15 || fail "the guest does not release the NIC"
-	is "eth0 lo" "$(guest 'ls /sys/class/net' | xargs)" "the NIC is unplugged"
+	nic_comes_and_goes 1 # on the root bus
+	nic_comes_and_goes 15 # behind a bridge
 	no_complaint
 }
 
