@@ -5,7 +5,7 @@ noinst_PROGRAMS += %D%/csvio
 %C%_csvio_LDFLAGS = -pthread
 %C%_csvio_LDADD = $(LIBCSV_LIBS)
 EXTRA_DIST += %D%/boot %D%/io %D%/migrate %D%/benchlab.py %D%/README.md %D%/vmm %D%/tunnel \
-	%D%/versus/README.md %D%/versus/peers.py %D%/versus/net.py %D%/versus/start.py %D%/versus/firmware.py %D%/versus/disk.py \
+	%D%/versus/README.md %D%/versus/peers.py %D%/versus/net.py %D%/versus/start.py %D%/versus/firmware.py %D%/versus/disk.py %D%/versus/lun.py \
 	%D%/versus/live.py %D%/versus/quick.py %D%/versus/cluster.py %D%/versus/mover %D%/versus/profiler.py %D%/versus/volume.py %D%/versus/inbox.py %D%/versus/__init__.py
 noinst_PROGRAMS += %D%/fusewrites
 %C%_fusewrites_SOURCES = %D%/fusewrites.c

@@ -3,12 +3,13 @@
 from benchlab import StoryError
 
 TITLE = "Disks on virtio-blk, direct I/O; QEMU with cache=none, aio=native"
-MS = 1000
+DEVICES = {"raw": "vdb", "VHDX": "vdc", "LUN": "vdd"}
+MS = {"raw": 1000, "VHDX": 1000, "LUN": 2000}  # the lab's LUN takes a few dozen requests of 1 MiB a second
 LOADS = [(f"4 KiB random {way}, depth {depth}", f"{way[0]} 4096 {depth}", "IOPS") for depth in (1, 32) for way in ("read", "write")]
 LOADS += [(f"1 MiB sequential {way}", f"{way[0]} 1048576 1", "MiB/s") for way in ("read", "write")]
 
 
-def measure(bench):
+def measure(bench, kinds=tuple(DEVICES)):
     lun = bench.sh("ls /dev/disk/by-id/wwn-* | grep -v -- -part | tail -n 1")
     if not lun or bench.sh(f"wipefs -n {lun}"):
         raise StoryError(f"the node's last LUN ({lun or 'there is none'}) must hold nothing: it would be overwritten")
@@ -18,9 +19,9 @@ def measure(bench):
     bench.sh("sync && echo 1 > /proc/sys/vm/drop_caches", seconds=600)
     guests = bench.started(disks=lambda which: [f"{bench.dir}/{which}.img", f"{bench.dir}/{which}.vhdx", lun])
     rows = []
-    for kind, device in (("raw", "vdb"), ("VHDX", "vdc"), ("LUN", "vdd")):
+    for kind in kinds:
         for what, load, unit in LOADS:
-            rows += bench.rows(lambda which, order=f"d/dev/{device} {load} {MS}": [guests[which].ask(order)], (f"{kind}, {what}", unit, True, 1.0))
+            rows += bench.rows(lambda which, order=f"d/dev/{DEVICES[kind]} {load} {MS[kind]}": [guests[which].ask(order)], (f"{kind}, {what}", unit, True, 1.0))
     if any(value <= 0 for row in rows for value in row["vmm"] + row["qemu"]):
         raise StoryError("a guest had I/O errors")
     return rows
