@@ -86,7 +86,7 @@ class Guest:
         for i, disk in enumerate(self.disks):
             device = ("ide-hd", "nvme")[i - 1] if self.inbox and i else "virtio-blk-pci"
             words.append(f"-drive if=none,id=d{i},file={disk},format={disk.rsplit('.')[-1] if disk.endswith(('.vhdx', '.qcow2')) else 'raw'},cache=none,aio=native"
-                         f" -device {device},drive=d{i},serial=gen-1{',bootindex=0' * (self.as_created and not i)}")
+                         f" -device {device},drive=d{i},serial=gen-1{',bootindex=0' * (self.as_created and self.boot != 'direct' and not i)}")
         if self.as_created:  # the same devices, but without our bridges for hot-plug
             devices = ["virtio-serial-pci", "virtconsole", "virtio-rng-pci", "virtio-serial-pci", "virtserialport", "pvpanic-pci", "i6300esb",
                        "vmgenid", "ide-cd,bus=ide.0", "ide-cd,bus=ide.1"]

@@ -4,7 +4,8 @@
 TITLE = "A guest of 256 MiB that is given its kernel; the default machine type, and QEMU as q35"
 # Of all mappings but the guest's memory, in the process and its children.  A page that they share counts once.
 PRIVATE = ("for p in $(cat pid) $(cat /proc/$(cat pid)/task/*/children); do cat /proc/$p/smaps; done |"
-           " awk '/^Size:/ { own = $2 < 262144 } /^Pss_Dirty:/ && own { sum += $2 } END { print sum / 1024 }'")
+           " awk '/^[0-9a-f]+-/ { name = $6 } /^Size:/ { own = $2 < 262144 && name !~ /guest-memory/ }"
+           " /^Pss_Dirty:/ && own { sum += $2 } END { print sum / 1024 }'")
 
 
 def boot(bench, which, **machine):
