@@ -1,5 +1,7 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """Direct I/O in the guest.  The LUN is the node's last one, and is overwritten: it must hold nothing."""
+from typing import Any
+
 from benchlab import StoryError
 
 TITLE = "Disks on virtio-blk, direct I/O; QEMU with cache=none, aio=native"
@@ -9,7 +11,7 @@ LOADS = [(f"4 KiB random {way}, depth {depth}", f"{way[0]} 4096 {depth}", "IOPS"
 LOADS += [(f"1 MiB sequential {way}", f"{way[0]} 1048576 1", "MiB/s") for way in ("read", "write")]
 
 
-def measure(bench, kinds=tuple(DEVICES)):
+def measure(bench: Any, kinds: Any = tuple(DEVICES)) -> Any:
     lun = bench.sh("ls /dev/disk/by-id/wwn-* | grep -v -- -part | tail -n 1")
     if not lun or bench.sh(f"wipefs -n {lun}"):
         raise StoryError(f"the node's last LUN ({lun or 'there is none'}) must hold nothing: it would be overwritten")
