@@ -34,6 +34,7 @@
 #include "vmm/vm_config.h"
 
 #define HUGE_PAGE_BYTES   (2u << 20)
+#define USER_SPACE_BYTES  (1ul << 47)
 #define ANNOUNCE_WAIT_MS  50
 #define CPUID_ENTRIES_MAX 256u
 #define HYPERV_OFFER_MAX  64u
@@ -67,6 +68,20 @@ static void huge_pages_allow(void)
 
 	if (cl_attribute_read(now, sizeof(now), path) == 0 && strstr(now, "[never]") && cl_attribute_write(path, "advise") < 0)
 		cl_warning("the guest gets no huge pages: %s: %s", path, strerror(errno));
+}
+
+/*
+ * Stacks and buffers are large and hardly touched, and khugepaged would in time round each used page up to 2 MiB.  madvise() skips
+ * the holes of a range.  The BARs of assigned devices profit from huge pages, and cannot be told apart here.
+ */
+void vmm_own_huge_pages_forbid(const struct vmm *vm)
+{
+	uint8_t *const guest = vm->mem.regions[0].host, *const after = guest + vm->mem.total_bytes;
+
+	if (vm->config->n_pci)
+		return;
+	(void)madvise(NULL, (uintptr_t)guest, MADV_NOHUGEPAGE);
+	(void)madvise(after, USER_SPACE_BYTES - (uintptr_t)after, MADV_NOHUGEPAGE);
 }
 
 /* 0: the host does not say. */

@@ -169,6 +169,7 @@ static int serve(struct vmm *vm, struct vmm_control *control, const struct vmm_c
 	    vmm_sandbox_user(config->uid, (gid_t)config->uid, &error) < 0 ||
 	    vmm_threads_start(vm, &error) < 0 || vmm_control_start(control, &error) < 0)
 		return fail(error);
+	vmm_own_huge_pages_forbid(vm);
 	confine(VMM_THREAD_CONTROL);
 	return vmm_control_run(control);
 }

@@ -212,6 +212,8 @@ uint8_t *vmm_net_rom(const struct vmm *vm);
 int vmm_boot_load(struct vmm *vm, bool again, char **ret_error);
 /* Starts the vCPU threads (parked), the I/O thread and the guard.  After the sandbox's change of user. */
 int vmm_threads_start(struct vmm *vm, char **ret_error);
+/* For all mappings but the guest's memory.  Once the threads have their stacks. */
+void vmm_own_huge_pages_forbid(const struct vmm *vm);
 
 /* With the disks open, before the first start: takes the firmware's variables from their file.  Blocking.  (disks/nvram.c) */
 int vmm_nvram_load(struct vmm *vm, char **ret_error);

@@ -56,6 +56,11 @@ no_complaint() {
 }
 disks_answer() { is 3 "$(guest 'for d in /dev/nvme0n1 /dev/sd[ab]; do dd if=$d bs=512 count=1 iflag=direct status=none | wc -c; done | grep -c 512')" "$1"; }
 
+huge_pages() {  # huge_pages NAME: the advice for the vmm's writable mappings of such a name, from 8 MiB on
+	on n1 cat "/proc/$(on n1 cat "$D/$generation/vmm.pid")/smaps" | awk -v name="$1" '/^[0-9a-f]+-/ { own = $2 ~ /w/ && $6 ~ name }
+		/^Size:/ { large = $2 >= 8192 } /^VmFlags:/ && own && large { print ($0 ~ / hg/ ? "hg" : $0 ~ / nh/ ? "nh" : "none") }' | sort -u | xargs
+}
+
 # Boots $D/linux with a disk on each bus, and an e1000e.
 boot() {  # boot JSON-MEMBERS [MORE-DISKS]
 	local bus disks=''
@@ -73,6 +78,7 @@ boot() {  # boot JSON-MEMBERS [MORE-DISKS]
 	is 4096 "$(guest 'cat /sys/bus/pci/drivers/virtio-pci/0000:00:02.0/config | wc -c')" "virtio-rng has the extended configuration space"
 	no_complaint
 	disks_answer "each disk answers"
+	is "hg nh" "$(huge_pages guest-memory) $(huge_pages '^$')" "only the guest's memory gets huge pages"
 }
 
 nic_comes_and_goes() {  # nic_comes_and_goes SLOT
