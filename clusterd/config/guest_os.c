@@ -28,12 +28,12 @@ struct guest_os {
 #define USUAL { 4096, 2, 0, true }
 #define SERVER(year) \
 	{ "windows-server-" year, "Windows Server " year " with Desktop Experience", USUAL, \
-	  { 2048, 1, 32 } }
+	  { 2048, 1, 32, false } }
 
 static const struct guest_os systems[CORE_OS_COUNT] = {
-	[CORE_OS_WINDOWS] = { "windows", "a current Windows", { 4096 }, { 2048 } },
-	[CORE_OS_BSD] = { "bsd", "BSD", { 1024 } },
-	[CORE_OS_WINDOWS_10] = { "windows-10", "Windows 10", USUAL, { 2048, 1, 32 } },
+	[CORE_OS_WINDOWS] = { "windows", "a current Windows", { .memory_mib = 4096 }, { .memory_mib = 2048 } },
+	[CORE_OS_BSD] = { "bsd", "BSD", .usual = { .memory_mib = 1024 } },
+	[CORE_OS_WINDOWS_10] = { "windows-10", "Windows 10", USUAL, { 2048, 1, 32, false } },
 	[CORE_OS_WINDOWS_11] = { "windows-11", "Windows 11", USUAL, { 4096, 2, 64, true } },
 	[CORE_OS_SERVER_2016] = SERVER("2016"),
 	[CORE_OS_SERVER_2019] = SERVER("2019"),
