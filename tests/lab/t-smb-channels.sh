@@ -91,7 +91,7 @@ not_taken_over() { [ "$(vm_place w n1)" != n1 ] && on n2 sh -c 'ls -d /sys/block
 throughout 15 "n2 still has writes in flight, so the VM starts nowhere else" not_taken_over
 cluster_heal
 wait_for 400 "the guest writes again" guest_writes $GUEST
-wait_for 400 "both nodes are up" all_up 2
+wait_for 400 "both nodes are up" all_up 2 n1
 ! has_event n1 FENCE_SHARE_WAITS || has_event n1 FENCE_SHARE_DONE || fail "n2 is back, and has not released the share"
 wait_for 200 "both nodes have the volume" registered
 wait_for 120 "n2 has two channels again" channels_are n2 "$FIRST $SECOND"
