@@ -158,6 +158,7 @@ uefi() {
 
 smm() {
 	uefi_linux "\"smm_firmware\":\"$OVMF/OVMF_CODE_4M.secboot.fd\",\"secure_boot\":\"$D/keys\",\"tpm\":true"
+	mentions "OS now controls" "$(guest 'dmesg | grep _OSC')"
 	is true "$(vmm firmware | jq .smm)" "the VM has SMM"
 	is 76 "$(guest 'cat /sys/firmware/acpi/tables/TPM2 | wc -c')" "OVMF has installed the TPM2 table"
 	grows_and_moves
