@@ -19,7 +19,7 @@ static void prefer(const uint8_t *host, uint64_t len_bytes, unsigned node)
 {
 	const unsigned long mask = 1ul << node;
 
-	/* The kernel reads one bit less than it is told. */
+	/* mbind() reads maxnode - 1 bits of the mask. */
 	if (syscall(SYS_mbind, host, len_bytes, (unsigned long)MPOL_PREFERRED, &mask,
 		    8 * sizeof(mask) + 1, 0ul) < 0)
 		cl_warning("guest memory is not bound to NUMA node %u: %s", node, strerror(errno));

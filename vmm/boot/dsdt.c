@@ -18,8 +18,7 @@ static void bay_name(unsigned bay, char name[5])
 	name[3] = (char)('0' + bay);
 }
 
-/* A slot that may be empty: Linux and Windows look there when they are told, and let go of what is
- * in it when they are asked. */
+/* A hot-plug slot: the guest rescans it on a Notify, and ejects its device by _EJ0. */
 static void dsdt_bay(struct aml *a, unsigned bay)
 {
 	char name[5];
