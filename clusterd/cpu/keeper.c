@@ -100,7 +100,7 @@ static void bindings_update(uint64_t now_ms, bool measures)
 
 	cd_numa_topology_read(&keeper.topology);
 	for (unsigned i = 0; i < keeper.count; i++)
-		if (cd_numa_read(keeper.wishes[i].name, &keeper.bindings[i]))
+		if (host->usable > 1 && cd_numa_read(keeper.wishes[i].name, &keeper.bindings[i]))
 			cd_numa_count(host, &keeper.bindings[i]);
 		else
 			keeper.bindings[i] = (struct cd_numa_binding){ 0 };

@@ -9,7 +9,8 @@
 #include <string.h>
 
 #include "clusterd/system/exec.h"
-#include "clusterd/system/paths.h"
+#include "clusterd/vms/rundir.h"
+#include "common/cl_file.h"
 
 #define VCPU_NAME "vmm-vcpu"
 /* /proc lists the oldest first, so the vCPUs and the guard precede the I/O workers. */
@@ -17,14 +18,9 @@
 
 pid_t cd_vmm_pid(const char *vm)
 {
-	char text[32];
-	pid_t pid;
+	const pid_t pid = cd_rundir_pid(CD_RUNDIR_NOW, vm);
 
-	if (cl_attribute_read(text, sizeof(text), "%s/vm/%s/vmm.pid", cd_path_dir(CD_DIR_RUN), vm) <
-	    0)
-		return 0;
-	pid = (pid_t)strtol(text, NULL, 10);
-	return cd_exec_look(pid, "vmm") == 1 ? pid : 0;
+	return pid && cd_exec_look(pid, "vmm") == 1 ? pid : 0;
 }
 
 static void vcpu_note(pid_t pid, pid_t thread, struct cd_threads *threads)

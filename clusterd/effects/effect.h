@@ -59,7 +59,6 @@ struct cd_effect {
 	/* VM */
 	struct core_vm_spec vm;
 	struct cl_cpu cpu; /* what its guest is given; vendor UNKNOWN: that is not decided */
-	uint8_t numa;
 	struct cd_numa_guest numa_guest;
 	bool hyperv;
 	uint8_t priority; /* enum core_priority */

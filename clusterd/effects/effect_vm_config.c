@@ -195,8 +195,8 @@ static void processors_put(const struct cd_effect *fx, json_t *json)
 		json_object_set_new(json, "nested", json_true());
 	if (fx->cpu.vendor)
 		json_object_set_new(json, "processor", json_string(cpu));
-	if (fx->numa > 1)
-		json_object_set_new(json, "numa", json_integer(fx->numa));
+	if (fx->numa_guest.nodes > 1)
+		json_object_set_new(json, "numa", json_integer(fx->numa_guest.nodes));
 	if (fx->vm.sockets)
 		json_object_set_new(json, "sockets", json_integer(fx->vm.sockets));
 	if (fx->vm.threads)

@@ -273,7 +273,6 @@ static void effect_copy(struct cd *cd, struct cd_effect *fx)
 	if (e->vm < CORE_VMS_MAX) {
 		core_spec_copy(&fx->vm, &st->vms[e->vm].config);
 		fx->cpu = st->vms[e->vm].cpu;
-		fx->numa = st->vms[e->vm].numa;
 		fx->numa_guest = cd_numa_guest_of(&st->vms[e->vm]);
 		fx->hyperv = st->vms[e->vm].hyperv;
 		layers_copy(&st->vms[e->vm].layers, fx);

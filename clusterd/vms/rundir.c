@@ -6,6 +6,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/file.h>
 #include <sys/stat.h>
@@ -13,6 +14,7 @@
 
 #include "clusterd/system/paths.h"
 #include "common/cl_cleanup.h"
+#include "common/cl_file.h"
 
 #define UNCOMMITTED "uncommitted-%llu" /* read by csv_seal_commit_check() */
 #define DEPTH_MAX 16u /* of what a vmm may have built there when the folder was still its own */
@@ -158,6 +160,14 @@ int cd_rundir_held(const char *parent, const char *name)
 	int rc = fd < 0 ? fd : lock_ask(fd, name);
 
 	return rc == -EBUSY ? 1 : rc;
+}
+
+pid_t cd_rundir_pid(const char *parent, const char *name)
+{
+	char text[32];
+
+	(void)cl_attribute_read(text, sizeof(text), "%s/%s/%s/vmm.pid", cd_path_dir(CD_DIR_RUN), parent, name);
+	return (pid_t)strtol(text, NULL, 10);
 }
 
 int cd_rundir_open(const char *name, const char *file)

@@ -8,6 +8,7 @@
 
 #include <stddef.h>
 #include <stdint.h>
+#include <sys/types.h>
 
 #define CD_RUNDIR_NOW  "vm"
 #define CD_RUNDIR_NEXT "vm-next" /* of a vmm's successor, until it has the VM */
@@ -25,6 +26,8 @@ int cd_rundir_next_promote(const char *name);
 int cd_rundir_forget(const char *name);
 /* 1: a vmm holds the lock of RUN/PARENT/NAME, 0: none does, or -errno. */
 int cd_rundir_held(const char *parent, const char *name);
+/* The pid that the vmm wrote to RUN/PARENT/NAME while it was root; 0: not known.  It may be another process's by now. */
+pid_t cd_rundir_pid(const char *parent, const char *name);
 /* Opens a regular file of root's in RUN/vm/NAME to read it: fd or -errno; never waits, never
  * follows a link. */
 int cd_rundir_open(const char *name, const char *file);

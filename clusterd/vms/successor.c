@@ -18,16 +18,6 @@
 #define BOTH_MS	  120000 /* the vmms' own time-outs are shorter */
 #define LOG_BYTES 65536u
 
-/* The vmm wrote it while it was root.  0: not known. */
-static pid_t pid_in(const char *parent, const char *name)
-{
-	CL_CLEANUP_FREE char *text = NULL;
-	char path[CD_PATH_MAX];
-
-	cd_path(path, sizeof(path), CD_DIR_RUN, "%s/%s/vmm.pid", parent, name);
-	return cd_file_read(path, 32, &text, NULL) < 0 ? 0 : (pid_t)strtol(text, NULL, 10);
-}
-
 static void words_take(const char *name, char *words, size_t cap_bytes)
 {
 	CL_CLEANUP_FREE char *text = NULL;
@@ -41,7 +31,7 @@ static void words_take(const char *name, char *words, size_t cap_bytes)
 /* One of them hangs.  Without its successor the VM either goes on, or has ended and is started anew. */
 static void successor_kill(const char *name)
 {
-	pid_t pid = pid_in(CD_RUNDIR_NEXT, name);
+	pid_t pid = cd_rundir_pid(CD_RUNDIR_NEXT, name);
 	uint64_t start = pid > 1 ? cd_exec_start(pid) : 0;
 
 	if (start && cd_rundir_held(CD_RUNDIR_NEXT, name) > 0)
@@ -62,7 +52,7 @@ int cd_successor_settle(const char *name, const atomic_bool *cancelled, char *wo
 			return cd_rundir_next_remove(name);
 		}
 		if (!old) {
-			cd_presence_succeed(name, pid_in(CD_RUNDIR_NEXT, name));
+			cd_presence_succeed(name, cd_rundir_pid(CD_RUNDIR_NEXT, name));
 			return cd_rundir_next_promote(name);
 		}
 		if (atomic_load(cancelled))
