@@ -9,7 +9,7 @@ const REFRESH_MS = 30000;
 function measured(vm) {
   if (vm.state !== "running") return {};
   const version = [vm.name, vm.node, vm.generation, vm.policy.numa_binding, Math.floor(Date.now() / REFRESH_MS)].join("\n");
-  const { reply, previous } = query("meters", { all: true }, version, look);
+  const { reply, previous } = query("meters", { all: true, name: vm.name }, version, look);
 
   return (reply || previous)?.nodes?.find((n) => n.node === vm.node)?.vms.find((v) => v.name === vm.name) || {};
 }
