@@ -387,11 +387,9 @@ int vmm_pci_bus_add(struct vmm_pci_bus *bus, struct vmm_pci_func *f)
 
 static struct vmm_pci_func *root_device(const struct vmm_pci_bus *bus, unsigned device)
 {
-	const unsigned slot = device < VMM_PCI_SLOT_ASSIGNED ? VMM_SLOT_NIC + device - VMM_PCI_SLOT_NIC
-							     : VMM_SLOT_ASSIGNED + device - VMM_PCI_SLOT_ASSIGNED;
-
-	if (bus->is_q35 && bus->n_bridges && device >= VMM_PCI_SLOT_NIC && device < VMM_PCI_SLOT_BAY)
-		return bus->funcs[VMM_PCI_SLOTS + slot];
+	for (unsigned place = VMM_PCI_SLOTS; device && place < vmm_pci_slots(bus); place++)
+		if (vmm_pci_root_number(bus, place) == device)
+			return bus->funcs[place];
 	return bus->funcs[device];
 }
 
