@@ -26,7 +26,7 @@ libvmm_a_SOURCES = \
 	%D%/devices/rng.c %D%/devices/rng.h \
 	%D%/devices/port.c %D%/devices/port.h \
 	%D%/devices/balloon.c %D%/devices/balloon.h \
-	%D%/devices/vga.c %D%/devices/vga.h %D%/devices/ps2.c %D%/devices/ps2.h %D%/devices/tablet.c %D%/devices/tablet.h \
+	%D%/devices/vga.c %D%/devices/vga_window.c %D%/devices/vga.h %D%/devices/ps2.c %D%/devices/ps2.h %D%/devices/tablet.c %D%/devices/tablet.h \
 	%D%/devices/pci_irq.c %D%/devices/state.h %D%/boot/smbios.c %D%/boot/smbios.h %D%/boot/dsdt_pc4.c %D%/boot/dsdt_pc4.h \
 	%D%/devices/clocks/hpet.c %D%/devices/clocks/hpet.h %D%/devices/clocks/rtc.c %D%/devices/clocks/rtc.h \
 	%D%/devices/e1000e/e1000e.c %D%/devices/e1000e/e1000e.h %D%/devices/e1000e/receive.c %D%/devices/e1000e/registers.h %D%/devices/e1000e/transmit.c \

@@ -176,6 +176,10 @@ void vmm_bus_mmio(struct vmm_bus *bus, uint64_t gpa, void *data, unsigned len, b
 			memcpy(data, &v, len);
 		return;
 	}
+	if (bus->vga && gpa - VMM_GPA_VGA < VMM_VGA_BYTES) {
+		vmm_vga_window_access(bus->vga, (uint32_t)(gpa - VMM_GPA_VGA), data, len, write);
+		return;
+	}
 	if (bus->hpet && gpa - VMM_GPA_HPET < VMM_HPET_BYTES) {
 		vmm_hpet_access(bus->hpet, (uint32_t)(gpa - VMM_GPA_HPET), data, len, write);
 		return;

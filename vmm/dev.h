@@ -68,6 +68,8 @@ struct vmm_host {
 	void (*stop)(void *arg, enum vmm_exit_reason reason);
 	/* The framebuffer is at that address from now on; 0: nowhere. */
 	void (*video_move)(void *arg, uint64_t gpa);
+	/* Accesses of the VGA's legacy window arrive at the bus (on), or go to memory again (off). */
+	void (*vga_trap)(void *arg, bool on);
 	/* Reads of the firmware's memory arrive at the bus (on), or are served by it again (off). */
 	void (*flash_hide)(void *arg, bool on);
 	/* Have queue() of a timed device called after that time, instead of any earlier request; 0: never. */

@@ -107,5 +107,6 @@ void vmm_host_init(struct vmm *vm)
 				      .may_act = on_may_act,
 				      .stop = on_stop,
 				      .video_move = vmm_video_move,
+				      .vga_trap = vmm_vga_trap,
 				      .flash_hide = vmm_flash_hide };
 }

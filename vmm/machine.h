@@ -237,6 +237,7 @@ void vmm_idle_look(void *vm);
 
 /* slots_kvm.c: the guest has moved its framebuffer.  dev_lock held. */
 void vmm_video_move(void *vm, uint64_t gpa);
+void vmm_vga_trap(void *vm, bool on);
 void vmm_flash_hide(void *vm, bool on);
 void vmm_smram_hide(void *vm, enum vmm_smram which, bool on);
 

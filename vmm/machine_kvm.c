@@ -373,6 +373,7 @@ static int vm_create(struct vmm *vm, char **ret_error)
 		return vmm_error(ret_error, errno, "interrupt controllers: %s", strerror(errno));
 	vm->smm_capable = vm->config->smm_firmware[0] && vm->config->memory_mib >= VMM_SMM_MEMORY_MIB_MIN &&
 			  ioctl(vm->vm_fd, KVM_CHECK_EXTENSION, KVM_CAP_X86_SMM) > 0;
+	vm->vga_capable = vm->config->display && vm->config->machine_version >= 6;
 	r = vm->config->dirty_ring ? vmm_dirty_rings_enable(vm) : 0;
 	if (r < 0)
 		return vmm_error(ret_error, -r, "dirty_ring: KVM_CAP_DIRTY_LOG_RING: %s", strerror(-r));

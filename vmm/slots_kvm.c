@@ -1,12 +1,15 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Where the guest's memory is in the guest, as KVM knows it.  All of it stays where it is but the framebuffer, the firmware and SMRAM.
+ * Where the guest's memory is in the guest, as KVM knows it.  All of it stays where it is but the framebuffer, the firmware, SMRAM
+ * and the VGA's window.
  *
- * A vCPU in system management mode has a second address space, with a slot for each whole region.  In the normal address space, low
- * RAM is then cut into pieces from the start, because KVM cannot split a slot under running vCPUs:
+ * A vCPU in system management mode has a second address space, with a slot for each whole region.  If SMRAM or the window can go away,
+ * low RAM of the normal address space is cut into pieces from the start, because KVM cannot split a slot under running vCPUs:
  *
- *   0        0x30000    0x50000   0x80000               end of low RAM
- *   | below  | SMBASE   | above   | slot 0 ...   | TSEG |
+ *   0        0x30000    0x50000   0xa0000   0xc0000               end of low RAM
+ *   | below  | SMBASE   | above   | window  | slot 0 ...   | TSEG |
+ *
+ * Without SMM, "below" reaches to the window, and slot 0 to the end.
  */
 #include <errno.h>
 #include <linux/kvm.h>
@@ -17,9 +20,9 @@
 #include "vmm/machine.h"
 
 #define SMM_SPACE     (1u << 16) /* in a slot's number */
-#define SLOT_0_OFFSET 0x80000u
+#define SLOT_0_OFFSET (VMM_GPA_VGA + VMM_VGA_BYTES)
 
-enum { PIECE_BELOW = VMM_SMRAMS, PIECE_ABOVE, PIECES };
+enum { PIECE_BELOW = VMM_SMRAMS, PIECE_ABOVE, PIECE_WINDOW, PIECES };
 _Static_assert(VMM_MEM_REGIONS_MAX + PIECES == VMM_MEM_SLOTS, "a slot for each piece");
 
 /* A part of a region. */
@@ -40,15 +43,20 @@ static uint64_t region_bytes(const struct vmm *vm, unsigned region)
 	return vm->mem.regions[region].dimms ? vm->added_bytes : vm->mem.regions[region].len_bytes;
 }
 
+static bool has_pieces(const struct vmm *vm)
+{
+	return vm->smm_capable || vm->vga_capable;
+}
+
 uint64_t vmm_mem_slot_offset(const struct vmm *vm, unsigned region)
 {
-	return vm->smm_capable && region == 0 ? SLOT_0_OFFSET : 0;
+	return has_pieces(vm) && region == 0 ? SLOT_0_OFFSET : 0;
 }
 
 /* How much of the region is in pieces. */
 static uint64_t pieces_bytes(const struct vmm *vm, unsigned region)
 {
-	return vm->smm_capable && region == 0 ? SLOT_0_OFFSET + VMM_TSEG_BYTES : 0;
+	return vmm_mem_slot_offset(vm, region) + (vm->smm_capable && region == 0 ? VMM_TSEG_BYTES : 0);
 }
 
 uint64_t vmm_mem_slot_bytes(const struct vmm *vm, unsigned region)
@@ -61,20 +69,24 @@ static struct slot piece_whole(const struct vmm *vm, unsigned piece)
 	const unsigned number = VMM_MEM_REGIONS_MAX + piece, above = VMM_GPA_SMBASE + VMM_SMBASE_BYTES;
 	struct vmm_mem_region smram;
 
+	if (piece == PIECE_WINDOW)
+		return (struct slot){ number, 0, VMM_GPA_VGA, VMM_VGA_BYTES };
 	if (piece == PIECE_BELOW)
-		return (struct slot){ number, 0, 0, VMM_GPA_SMBASE };
+		return (struct slot){ number, 0, 0, vm->smm_capable ? VMM_GPA_SMBASE : VMM_GPA_VGA };
+	if (!vm->smm_capable)
+		return (struct slot){ .number = number };
 	if (piece == PIECE_ABOVE)
-		return (struct slot){ number, 0, above, SLOT_0_OFFSET - above };
+		return (struct slot){ number, 0, above, VMM_GPA_VGA - above };
 	smram = vmm_mem_smram(&vm->mem, piece);
 	return (struct slot){ number, 0, smram.gpa, smram.len_bytes };
 }
 
-/* Hidden SMRAM has the length 0.  dev_lock held. */
+/* A hidden piece has the length 0.  dev_lock held. */
 static struct slot piece_slot(const struct vmm *vm, unsigned piece)
 {
 	struct slot s = piece_whole(vm, piece);
 
-	if (piece < VMM_SMRAMS && vm->smram_hidden[piece])
+	if (piece < VMM_SMRAMS ? vm->smram_hidden[piece] : piece == PIECE_WINDOW && vm->vga_trapped)
 		s.len_bytes = 0;
 	return s;
 }
@@ -86,7 +98,7 @@ void vmm_mem_slot_dirty(const struct vmm *vm, uint32_t slot, uint64_t page)
 
 	if (s.region < vm->mem.n_regions)
 		s.offset = slot & SMM_SPACE ? 0 : vmm_mem_slot_offset(vm, s.region);
-	else if (vm->smm_capable && slot >= VMM_MEM_REGIONS_MAX && slot < VMM_MEM_SLOTS)
+	else if (has_pieces(vm) && slot >= VMM_MEM_REGIONS_MAX && slot < VMM_MEM_SLOTS)
 		s = piece_whole(vm, slot - VMM_MEM_REGIONS_MAX);
 	else
 		return;
@@ -127,7 +139,7 @@ int vmm_mem_slot_flags(struct vmm *vm, uint32_t flags)
 
 	pthread_mutex_lock(&vm->dev_lock);
 	vm->slot_flags = flags;
-	for (unsigned piece = 0; vm->smm_capable && piece < PIECES && r == 0; piece++)
+	for (unsigned piece = 0; has_pieces(vm) && piece < PIECES && r == 0; piece++)
 		if (piece_slot(vm, piece).len_bytes)
 			r = slot_write(vm, piece_slot(vm, piece));
 	pthread_mutex_unlock(&vm->dev_lock);
@@ -193,20 +205,33 @@ void vmm_flash_hide(void *arg, bool on)
 	(void)slot_set(vm, i, on ? 0 : rom->len_bytes);
 }
 
+static void piece_changed(struct vmm *vm, unsigned piece, const char *name)
+{
+	const struct slot now = piece_slot(vm, piece), whole = piece_whole(vm, piece);
+	const int r = slot_write(vm, now);
+
+	if (!now.len_bytes) /* the dirty log goes with the slot */
+		vmm_mem_dirty(&vm->mem, whole.offset, whole.len_bytes);
+	if (r < 0) {
+		cl_error("cannot %s %s: %s", now.len_bytes ? "open" : "close", name, strerror(-r));
+		vmm_stop(vm, VMM_EXIT_ERROR);
+	}
+}
+
 void vmm_smram_hide(void *arg, enum vmm_smram which, bool on)
 {
 	struct vmm *vm = arg;
-	const struct vmm_mem_region smram = vmm_mem_smram(&vm->mem, which);
-	int r;
 
 	vm->smram_hidden[which] = on;
-	r = slot_write(vm, piece_slot(vm, which));
-	if (on) /* the dirty log goes with the slot */
-		vmm_mem_dirty(&vm->mem, smram.gpa, smram.len_bytes);
-	if (r < 0) {
-		cl_error("cannot %s SMRAM: %s", on ? "close" : "open", strerror(-r));
-		vmm_stop(vm, VMM_EXIT_ERROR);
-	}
+	piece_changed(vm, which, "SMRAM");
+}
+
+void vmm_vga_trap(void *arg, bool on)
+{
+	struct vmm *vm = arg;
+
+	vm->vga_trapped = on;
+	piece_changed(vm, PIECE_WINDOW, "the VGA window");
 }
 
 /* Few pages change through these slots, so they are write-protected again at once. */
@@ -228,11 +253,11 @@ static int log_take(struct vmm *vm, struct slot s, bool manual, uint64_t *bitmap
 	return any && manual && ioctl(vm->vm_fd, KVM_CLEAR_DIRTY_LOG, &clear) < 0 ? -errno : 0;
 }
 
-int vmm_mem_smm_logs_take(struct vmm *vm, bool manual, uint64_t *scratch)
+int vmm_mem_extra_logs_take(struct vmm *vm, bool manual, uint64_t *scratch)
 {
 	int r = 0;
 
-	if (!vm->smm_capable)
+	if (!has_pieces(vm))
 		return 0;
 	pthread_mutex_lock(&vm->dev_lock);
 	for (unsigned piece = 0; piece < PIECES && r == 0; piece++)

@@ -112,6 +112,7 @@ struct vmm {
 	bool rom_hidden;    /* dev_lock: the guest asks the flash chip for its status */
 	bool smm_capable;   /* the slots are laid out for system management mode; the firmware decides whether it is on */
 	bool smram_hidden[VMM_SMRAMS]; /* dev_lock */
+	bool vga_capable, vga_trapped; /* the VGA's window has a slot of its own; dev_lock: that slot is gone */
 	uint32_t vars_bytes; /* of the firmware's memory: its variables, which are first; 0: none */
 	struct vmm_mem mem; /* mem.regions[i] is memslot i */
 	int paged_fd;	      /* paging.c: the file in which a part of it lies, or -1 */
@@ -352,15 +353,15 @@ int vmm_mem_slot_flags(struct vmm *vm, uint32_t flags);
 bool vmm_mem_seen(const struct vmm *vm, unsigned region);
 
 /* Slot numbers from here on are free for assigned devices. */
-#define VMM_MEM_SLOTS (VMM_MEM_REGIONS_MAX + 4)
+#define VMM_MEM_SLOTS (VMM_MEM_REGIONS_MAX + 5)
 /* Which part of that region is in the slot of the same number.  The offset is a multiple of 64 pages. */
 uint64_t vmm_mem_slot_offset(const struct vmm *vm, unsigned region);
 uint64_t vmm_mem_slot_bytes(const struct vmm *vm, unsigned region);
 /*
- * Moves the dirty logs of the slots that SMM adds to mem.dirty.  manual: reading a log does not clear it.  scratch: a bitmap for the
+ * Moves the dirty logs of the slots that SMM and the VGA add to mem.dirty.  manual: reading a log does not clear it.  scratch: a bitmap for the
  * largest region.  0 or -errno.  Without dev_lock.
  */
-int vmm_mem_smm_logs_take(struct vmm *vm, bool manual, uint64_t *scratch);
+int vmm_mem_extra_logs_take(struct vmm *vm, bool manual, uint64_t *scratch);
 /* Marks a page of a slot, both as a dirty ring names them, in mem.dirty.  Any thread. */
 void vmm_mem_slot_dirty(const struct vmm *vm, uint32_t slot, uint64_t page);
 /* Sets added_bytes, while the VM is paused.  0 or -errno. */

@@ -4,7 +4,7 @@
  * says, against every device model.  The devices start with a driver that got to DRIVER_OK, so that the
  * fuzzer is in the queues at once.
  *
- * fuzz-sources: common/cl_types.c vmm/devices/crb.c vmm/devices/hotplug.c vmm/mem.c vmm/bus.c vmm/devices/clocks vmm/devices/virtq.c vmm/devices/pci.c vmm/devices/pci_irq.c vmm/devices/virtio.c vmm/devices/virtio_pci.c vmm/devices/serial.c vmm/devices/pm.c vmm/devices/q35.c vmm/devices/smm.c vmm/devices/fixed.c vmm/devices/fwcfg.c vmm/devices/cmos.c vmm/devices/blk.c vmm/devices/blk_virtio.c vmm/devices/blk_scsi.c vmm/devices/cdrom.c vmm/devices/scsi_disk.c vmm/devices/net.c vmm/devices/net_header.c vmm/devices/console.c vmm/devices/rng.c vmm/devices/balloon.c vmm/devices/port.c vmm/devices/panic.c vmm/devices/watchdog.c vmm/devices/genid.c vmm/devices/flash.c common/cl_wire.c vmm/devices/bays.c vmm/devices/vga.c vmm/devices/ps2.c vmm/devices/tablet.c vmm/display/screen.c
+ * fuzz-sources: common/cl_types.c vmm/devices/crb.c vmm/devices/hotplug.c vmm/mem.c vmm/bus.c vmm/devices/clocks vmm/devices/virtq.c vmm/devices/pci.c vmm/devices/pci_irq.c vmm/devices/virtio.c vmm/devices/virtio_pci.c vmm/devices/serial.c vmm/devices/pm.c vmm/devices/q35.c vmm/devices/smm.c vmm/devices/fixed.c vmm/devices/fwcfg.c vmm/devices/cmos.c vmm/devices/blk.c vmm/devices/blk_virtio.c vmm/devices/blk_scsi.c vmm/devices/cdrom.c vmm/devices/scsi_disk.c vmm/devices/net.c vmm/devices/net_header.c vmm/devices/console.c vmm/devices/rng.c vmm/devices/balloon.c vmm/devices/port.c vmm/devices/panic.c vmm/devices/watchdog.c vmm/devices/genid.c vmm/devices/flash.c common/cl_wire.c vmm/devices/bays.c vmm/devices/vga.c vmm/devices/vga_window.c vmm/devices/ps2.c vmm/devices/tablet.c vmm/display/screen.c
  */
 #include <errno.h>
 #include <stdlib.h>
@@ -184,6 +184,7 @@ static void machine_new(void)
 	guest_new();
 	guest_host.video_move = on_video_move;
 	memset(video + VMM_VIDEO_REGS_AT, 0, VMM_PAGE_SIZE);
+	guest_framebuffer_add(video, GUEST_RAM_BYTES);
 	vmm_vga_init(&vga, &guest_host, (struct vmm_vga_regs *)(video + VMM_VIDEO_REGS_AT));
 	vmm_ps2_init(&ps2, &guest_host);
 	vmm_tablet_init(&tablet, &guest_host);
@@ -269,6 +270,11 @@ static void screen_draw(void)
 	(void)vmm_screen_text(video, &v, text);
 }
 
+static uint64_t address_of(uint32_t where)
+{
+	return where >> 24 == 0xa0 ? VMM_GPA_VGA + where % VMM_VGA_BYTES : VMM_GPA_PCI + (where & 0xffffff);
+}
+
 /* One step of 12 bytes: what, where (4), value (7). */
 static void step(const uint8_t *s)
 {
@@ -292,10 +298,10 @@ static void step(const uint8_t *s)
 		(void)guest_cfg_read(where >> 8 & 31, where & 0xff, width);
 		break;
 	case 4:
-		guest_write(VMM_GPA_PCI + (where & 0xffffff), width, value);
+		guest_write(address_of(where), width, value);
 		break;
 	case 5:
-		(void)guest_read(VMM_GPA_PCI + (where & 0xffffff), width);
+		(void)guest_read(address_of(where), width);
 		break;
 	case 6: /* guest memory where the rings are */
 	case 7:

@@ -3,7 +3,7 @@
  * A hostile guest with a CD drive and a flash chip: registers, command lists that change while they are used, answers of the disk
  * and saved state as the input says.
  *
- * fuzz-sources: common/cl_types.c vmm/devices/crb.c vmm/devices/hotplug.c vmm/mem.c vmm/bus.c vmm/devices/clocks vmm/devices/bays.c vmm/devices/pci.c vmm/devices/pci_irq.c vmm/devices/serial.c vmm/devices/pm.c vmm/devices/q35.c vmm/devices/smm.c vmm/devices/fixed.c vmm/devices/fwcfg.c vmm/devices/cmos.c vmm/devices/genid.c vmm/devices/vga.c vmm/devices/ps2.c vmm/devices/flash.c vmm/devices/ahci.c vmm/devices/storage/hba.c vmm/devices/cdrom.c common/cl_wire.c
+ * fuzz-sources: common/cl_types.c vmm/devices/crb.c vmm/devices/hotplug.c vmm/mem.c vmm/bus.c vmm/devices/clocks vmm/devices/bays.c vmm/devices/pci.c vmm/devices/pci_irq.c vmm/devices/serial.c vmm/devices/pm.c vmm/devices/q35.c vmm/devices/smm.c vmm/devices/fixed.c vmm/devices/fwcfg.c vmm/devices/cmos.c vmm/devices/genid.c vmm/devices/vga.c vmm/devices/vga_window.c vmm/devices/ps2.c vmm/devices/flash.c vmm/devices/ahci.c vmm/devices/storage/hba.c vmm/devices/cdrom.c common/cl_wire.c
  */
 #include <errno.h>
 #include <stdlib.h>

@@ -241,6 +241,10 @@ owner_make() { [ "$(owner_of vol1)" = "$1" ] || ctl n1 volume move vol1 "$1" || 
 serial_said() { on "$1" grep -aq "$3" "/run/holdfast/vm/$2/serial.log"; }  # serial_said NODE VM PATTERN
 vm_discard() { ctl n1 --timeout 120 vm stop "$1" --force && ctl n1 vm delete "$1" --timeout 120 || fail "VM $1 does not go"; }
 
+sector_make() {  # sector_make SOURCE FILE [CPP-OPTION...]: a boot sector from guest/
+	cc -m32 -c -o "$2.o" "${@:3}" "$LAB_DIR/guest/$1" && ld -m elf_i386 -e0 -Ttext=0x7c00 --oformat=binary -o "$2" "$2.o" || fail "the boot sector"
+}
+
 TIMER=/sys/module/kvm/parameters/min_timer_period_us
 uefi_ready() {  # uefi_ready NODE...: they have this machine's OVMF, and a timer too slow for iPXE
 	local node file

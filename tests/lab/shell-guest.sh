@@ -45,9 +45,10 @@ guest_tools() {  # guest_tools "PACKAGE..." FILE...
 
 must() { ctl "${AT:-n1}" --timeout 900 "$@" || fail "clusterctl $*"; }
 
+client_address() { client ip -o route get "$GUEST" | sed 's/.* src \([0-9.]*\).*/\1/'; }
 debian_mount() {  # the nodes' root tree as /debian in the guest, which needs $DEBIAN_MODULES
 	local server port=$((10800 + ${GUEST##*.}))
-	server=$(client ip -o route get "$GUEST" | sed 's/.* src \([0-9.]*\).*/\1/')
+	server=$(client_address)
 	client qemu-nbd --fork -r -f raw -b "$server" -p $port -x root "$(realpath "$CACHE/root").ext4" > /dev/null 2>&1 || fail qemu-nbd
 	guest_tools nbd-client nbd-client
 	guest "/opt/nbd-client -N root $server $port /dev/nbd0; mkdir /lower /upper /debian; mount -r /dev/nbd0 /lower; mount -t tmpfs none /upper; mkdir /upper/u /upper/w

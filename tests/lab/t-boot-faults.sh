@@ -12,12 +12,8 @@ command -v xorriso mcopy > /dev/null || skip "no xorriso or mcopy here: packages
 [ -e /usr/share/OVMF/OVMF_CODE_4M.fd ] || skip "no OVMF here: package ovmf"
 cluster_with_volume n1 n2
 
-sector() { # sector FILE CPP-OPTION...
-	cc -m32 -c -o "$W/sector.o" "${@:2}" "$LAB_DIR/guest/boot_sector.S" &&
-		ld -m elf_i386 -e0 -Ttext=0x7c00 --oformat=binary -o "$1" "$W/sector.o" || fail "the boot sector"
-}
 image() { push n1 "$W/$1" "/clusterstorage/vol1/$1" || fail "the image $1"; }
-disk() { sector "$W/$1.img" "${@:2}" && truncate -s 1M "$W/$1.img" && image "$1.img"; } # disk VM CPP-OPTION...
+disk() { sector_make boot_sector.S "$W/$1.img" "${@:2}" && truncate -s 1M "$W/$1.img" && image "$1.img"; } # disk VM CPP-OPTION...
 run() { ctl n1 vm create "$@" && ctl n1 vm start "$1" --to "${TO:-n1}" --timeout 300 || fail "VM $1"; }
 # As n2 sees it, unless a node is named.
 fault() { ctl "${2:-n2}" vm list --json | jq -r --arg n "$1" '.vms[] | select(.name == $n) | "\(.boot_fault) \(.boot_fault_cause)"'; }
@@ -88,7 +84,7 @@ part_vmms() {
 
 part_bios() {
 	local vm
-	mkdir "$W/cd" && sector "$W/cd/sector" -DRESETS=0
+	mkdir "$W/cd" && sector_make boot_sector.S "$W/cd/sector" -DRESETS=0
 	xorriso -as mkisofs -quiet -b sector -no-emul-boot -boot-load-size 1 -o "$W/cd.iso" "$W/cd" || fail xorriso
 	image cd.iso
 	run plain --memory 64M --disk vol1/plain.img,size=1M

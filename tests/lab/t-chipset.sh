@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 # lab: nodes=1 luns=1
 # lab-long: 4 minutes
-# lab-parts: halt=1 bios pic uefi smm timer
+# lab-parts: halt=1 vga=1 bios pic uefi smm timer
 # The chipset and tables of pc-6 under GRUB and Linux, in vmms without a cluster: configuration space, interrupt pins, hot-plug,
 # migration, reset and power-off.
 . "$(dirname "$0")/lib.sh"
@@ -51,6 +51,21 @@ halt() {
 	powers_off "GRUB's halt powers the VM off"
 }
 
+picture_is() {  # picture_is LINES: so many lines start with the 16 colours, and all else is black
+	on n1 $D/viewer "$D/$generation/display.sock" count=colours until=0 | grep -x "colours:\( $1\)\{15\} $((640 * 480 - 15 * $1))"
+}
+vga() {
+	sector_make planes_sector.S "$W/planes" && truncate -s 1M "$W/planes"
+	push n1 "$W/planes" $D/planes && push n1 "$BUILD_DIR/vmm/vmm-display" $D/vmm-display && push n1 /usr/share/seabios/vgabios-stdvga.bin $D/video || fail push
+	push n1 "$LAB_DIR/vmm/viewer" $D/viewer && on n1 chmod 755 $D/vmm-display $D/viewer || fail push
+	machine="\"cpus\":1,\"memory_mib\":64,\"firmware\":\"$D/bios\",\"display\":true,\"video_rom\":\"$D/video\",\"disks\":[{\"file\":\"$D/planes\"}]"
+	spawn
+	wait_for 300 "the BIOS draws in four planes" picture_is 1
+	migrate
+	on n1 sh -c "printf x | socat -u - UNIX-CONNECT:$D/$generation/serial.sock"
+	wait_for 60 "the planes and the latches survive a migration" picture_is 2
+}
+
 no_complaint() {
 	prints_nothing "Linux accepts the platform" guest "dmesg | grep -i 'ACPI.*\(Error\|Warning\)\|Firmware Bug\|MP-BIOS\|t claim\|configuration invalid\|no space for\|failed to assign\|no GSI\|t derive routing\|nobody cared\|not reserved\|it overlaps'"
 }
@@ -82,11 +97,9 @@ boot() {  # boot JSON-MEMBERS [MORE-DISKS]
 }
 
 nic_comes_and_goes() {  # nic_comes_and_goes SLOT
-	local client
-	client=$(client ip -o route get "$GUEST" | sed 's/.* src \([0-9.]*\).*/\1/')
 	vmm net-tap "name=hot$1" , hotplug "net=$1" "device={\"tap\":\"hot$1\",\"mac\":\"52:54:00:4d:49:7c\",\"e1000e\":true}" || fail hotplug
 	on n1 ip link set "hot$1" up master vmbr0 || fail "the tap"
-	wait_for 60 "a hot-plugged NIC passes frames" guest_has "echo 1 > /proc/sys/net/ipv4/conf/all/arp_ignore; ip link set eth1 up; arping -D -c 1 -I eth1 $client" "reply from"
+	wait_for 60 "a hot-plugged NIC passes frames" guest_has "echo 1 > /proc/sys/net/ipv4/conf/all/arp_ignore; ip link set eth1 up; arping -D -c 1 -I eth1 $(client_address)" "reply from"
 	vmm hotplug "net=$1" || fail "the guest does not release the NIC"
 	is "eth0 lo" "$(guest 'ls /sys/class/net' | xargs)" "the NIC is unplugged"
 }

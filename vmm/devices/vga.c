@@ -108,6 +108,7 @@ void vmm_vga_dispi_write(struct vmm_vga *v, bool data, uint16_t value)
 			d[v->dispi_index] = value;
 		break;
 	}
+	vmm_vga_window_update(v);
 }
 
 static uint8_t color_step(uint16_t *at)
@@ -263,6 +264,7 @@ void vmm_vga_write(struct vmm_vga *v, unsigned port, uint8_t value)
 	default:
 		break;
 	}
+	vmm_vga_window_update(v);
 }
 
 /* Where the framebuffer is in the guest; 0: nowhere. */
@@ -318,6 +320,8 @@ static void vga_save(struct vmm_dev *dev, struct cl_writer *w)
 	cl_write_u8(w, v->mask);
 	cl_write_u16(w, v->color_write);
 	cl_write_u16(w, v->color_read);
+	if (vmm_like_q35(dev->host))
+		cl_write_u32(w, v->latch);
 }
 
 static int vga_restore(struct vmm_dev *dev, struct cl_reader *rd)
@@ -346,11 +350,13 @@ static int vga_restore(struct vmm_dev *dev, struct cl_reader *rd)
 	v->mask = cl_read_u8(rd);
 	v->color_write = cl_read_u16(rd);
 	v->color_read = cl_read_u16(rd);
+	v->latch = vmm_like_q35(dev->host) ? cl_read_u32(rd) : 0;
 	if (rd->bad || data > 1 || v->color_write >= VMM_VGA_COLOR || v->color_read >= VMM_VGA_COLOR) {
 		v->color_write = v->color_read = 0;
 		return -EBADMSG;
 	}
 	moved(v);
+	vmm_vga_window_update(v);
 	return 0;
 }
 

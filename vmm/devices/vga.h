@@ -5,7 +5,8 @@
  * and the memory, which are in a file of their own.
  *
  * Text and 256 colours at 0xa0000 are plain memory: the guest writes there without an exit, and a font, which belongs into the
- * third plane, simply lies at 0xa0000.  So there are no modes of 16 colours in four planes.
+ * third plane, simply lies at 0xa0000.  From machine version 6 on, the window traps in the modes with four planes or banks
+ * (vga_window.c); older machines show nothing in those.
  *
  * Pure; the caller holds vmm.dev_lock.
  */
@@ -45,6 +46,7 @@ enum vmm_dispi {
 
 #define VMM_DISPI_ON	 0x01u
 #define VMM_DISPI_LIMITS 0x02u /* width, height and bits read as the most that there is */
+#define VMM_DISPI_LINEAR 0x40u /* the guest uses the BAR, not banks */
 #define VMM_DISPI_KEEP	 0x80u /* memory is not cleared */
 
 #define VMM_VGA_SEQ   8u
@@ -52,6 +54,12 @@ enum vmm_dispi {
 #define VMM_VGA_CRTC  32u
 #define VMM_VGA_ATTR  32u
 #define VMM_VGA_COLOR 768u /* 256 times red, green, blue, of 6 bits each */
+
+#define VMM_SEQ_MEMORY	 4u
+#define VMM_SEQ_CHAIN_4	 0x08u
+#define VMM_GFX_MODE	 5u
+#define VMM_GFX_MISC	 6u
+#define VMM_GFX_GRAPHICS 0x01u
 
 /* As the guest set them: anything.  Nobody but the device writes here. */
 struct vmm_vga_regs {
@@ -61,6 +69,7 @@ struct vmm_vga_regs {
 	uint8_t crtc[VMM_VGA_CRTC];
 	uint8_t attr[VMM_VGA_ATTR];
 	uint8_t colors[VMM_VGA_COLOR];
+	uint8_t window_trapped; /* follows from the others */
 };
 
 struct vmm_vga {
@@ -78,6 +87,7 @@ struct vmm_vga {
 	uint16_t color_write; /* byte of colors[] that comes next */
 	uint16_t color_read;
 	uint8_t retrace;
+	uint32_t latch; /* a byte of each plane, from the last read */
 };
 
 void vmm_vga_init(struct vmm_vga *v, const struct vmm_host *host, struct vmm_vga_regs *regs);
@@ -87,5 +97,9 @@ void vmm_vga_write(struct vmm_vga *v, unsigned port, uint8_t value);
 /* Ports 0x1ce (index) and 0x1cf (data), 16 bits. */
 uint16_t vmm_vga_dispi_read(struct vmm_vga *v, bool data);
 void vmm_vga_dispi_write(struct vmm_vga *v, bool data, uint16_t value);
+
+/* vga_window.c: follows a change of the registers; serves an access at that offset from VMM_GPA_VGA. */
+void vmm_vga_window_update(struct vmm_vga *v);
+void vmm_vga_window_access(struct vmm_vga *v, uint32_t offset, uint8_t *data, unsigned len, bool write);
 
 #endif

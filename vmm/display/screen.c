@@ -20,10 +20,9 @@
 #define SEQ_CLOCKING	1u
 #define SEQ_DARK	0x20u
 #define SEQ_FONT	3u
-#define SEQ_MEMORY	4u
-#define SEQ_CHAIN_4	0x08u
-#define GFX_MISC	6u
-#define GFX_GRAPHICS	0x01u
+#define GFX_256_COLORS	0x40u
+#define ATTR_PLANES	0x12u
+#define PLANES		4u
 #define CRTC_COLUMNS	0x01u
 #define CRTC_OVERFLOW	0x07u
 #define CRTC_LETTER	0x09u
@@ -49,7 +48,7 @@ static uint32_t color(const struct vmm_vga_regs *r, unsigned i)
 static bool pixels_look(const struct vmm_vga_regs *r, struct vmm_screen_view *v)
 {
 	const uint16_t *d = r->dispi;
-	unsigned bytes = (d[VMM_DISPI_BITS] + 7u) / 8, line = d[VMM_DISPI_LINE];
+	unsigned bytes = (d[VMM_DISPI_BITS] + 7u) / 8, line = d[VMM_DISPI_LINE], left;
 	uint64_t end;
 
 	if (!(d[VMM_DISPI_ENABLE] & VMM_DISPI_ON))
@@ -58,22 +57,41 @@ static bool pixels_look(const struct vmm_vga_regs *r, struct vmm_screen_view *v)
 	v->height = d[VMM_DISPI_HEIGHT];
 	v->bits = d[VMM_DISPI_BITS];
 	if (!v->width || !v->height || v->width > VMM_SCREEN_WIDTH_MAX || v->height > VMM_SCREEN_HEIGHT_MAX ||
-	    (v->bits != 8 && v->bits != 15 && v->bits != 16 && v->bits != 24 && v->bits != 32))
+	    (!(v->bits == 4 && r->window_trapped) && v->bits != 8 && v->bits != 15 && v->bits != 16 && v->bits != 24 && v->bits != 32))
 		return false;
 	line = line < v->width ? v->width : line;
-	v->line_bytes = line * bytes;
-	end = ((uint64_t)d[VMM_DISPI_Y] + v->height) * v->line_bytes + (uint64_t)d[VMM_DISPI_X] * bytes;
+	v->line_bytes = v->bits == 4 ? (line + 7) / 8 * PLANES : line * bytes;
+	left = v->bits == 4 ? d[VMM_DISPI_X] / 8 * PLANES : d[VMM_DISPI_X] * bytes;
+	end = ((uint64_t)d[VMM_DISPI_Y] + v->height) * v->line_bytes + left;
 	if (end > VMM_VIDEO_BYTES)
 		return false;
-	v->start = d[VMM_DISPI_Y] * v->line_bytes + d[VMM_DISPI_X] * bytes;
+	v->start = d[VMM_DISPI_Y] * v->line_bytes + left;
 	v->mode = VMM_SCREEN_PIXELS;
 	return true;
 }
 
-/* 320 by 200 in 256 colours; modes with four planes are dark. */
+static unsigned scan_lines(const uint8_t *crtc)
+{
+	return crtc[CRTC_LINES] + 1u + ((crtc[CRTC_OVERFLOW] & 2u) << 7) + ((crtc[CRTC_OVERFLOW] & 0x40u) << 3);
+}
+
+/* The registers cannot describe more than 2048 by 1024 pixels, which end within the framebuffer. */
+static void planes_look(const struct vmm_vga_regs *r, struct vmm_screen_view *v)
+{
+	const uint8_t *c = r->crtc;
+
+	v->bits = r->gfx[VMM_GFX_MODE] & GFX_256_COLORS ? 8 : 4;
+	v->width = (c[CRTC_COLUMNS] + 1u) * 32 / v->bits;
+	v->height = scan_lines(c) / (((c[CRTC_LETTER] & 0x1fu) + 1) << (c[CRTC_LETTER] >> 7));
+	v->line_bytes = 2 * PLANES * c[CRTC_PITCH];
+	v->start = PLANES * (c[CRTC_START] * 256u + c[CRTC_START + 1]);
+	v->mode = v->height ? VMM_SCREEN_PIXELS : VMM_SCREEN_DARK;
+}
+
+/* 320 by 200 in 256 colours. */
 static void graphics_look(const struct vmm_vga_regs *r, struct vmm_screen_view *v)
 {
-	if (!(r->seq[SEQ_MEMORY] & SEQ_CHAIN_4))
+	if (!(r->seq[VMM_SEQ_MEMORY] & VMM_SEQ_CHAIN_4))
 		return;
 	v->mode = VMM_SCREEN_PIXELS;
 	v->width = v->line_bytes = MODE_13_WIDTH;
@@ -85,7 +103,7 @@ static void graphics_look(const struct vmm_vga_regs *r, struct vmm_screen_view *
 static void text_look(const struct vmm_vga_regs *r, struct vmm_screen_view *v)
 {
 	const uint8_t *c = r->crtc;
-	unsigned lines = c[CRTC_LINES] + 1u + ((c[CRTC_OVERFLOW] & 2u) << 7) + ((c[CRTC_OVERFLOW] & 0x40u) << 3);
+	unsigned lines = scan_lines(c);
 	unsigned font = r->seq[SEQ_FONT];
 
 	v->columns = c[CRTC_COLUMNS] + 1u;
@@ -122,7 +140,9 @@ void vmm_screen_look(const uint8_t *file, struct vmm_screen_view *v)
 	memset(v, 0, sizeof(*v));
 	v->cursor = UINT32_MAX;
 	if (!pixels_look(&r, v) && !(r.seq[SEQ_CLOCKING] & SEQ_DARK)) {
-		if (r.gfx[GFX_MISC] & GFX_GRAPHICS)
+		if (r.window_trapped)
+			planes_look(&r, v);
+		else if (r.gfx[VMM_GFX_MISC] & VMM_GFX_GRAPHICS)
 			graphics_look(&r, v);
 		else
 			text_look(&r, v);
@@ -133,6 +153,8 @@ void vmm_screen_look(const uint8_t *file, struct vmm_screen_view *v)
 	}
 	for (unsigned i = 0; i < 256; i++)
 		v->colors[i] = color(&r, v->mode == VMM_SCREEN_TEXT && i < 16 ? r.attr[i] & 0x3fu : i);
+	for (unsigned i = 0; v->mode == VMM_SCREEN_PIXELS && v->bits == 4 && i < 16; i++)
+		v->colors[i] = color(&r, r.attr[i & r.attr[ATTR_PLANES]] & 0x3fu);
 }
 
 static uint32_t pixel_16(unsigned p, unsigned bits)
@@ -153,6 +175,15 @@ static void pixels_draw(const uint8_t *p, const struct vmm_screen_view *v, uint3
 	case 24:
 		for (unsigned x = 0; x < v->width; x++, p += 3)
 			out[x] = (uint32_t)p[2] << 16 | (uint32_t)p[1] << 8 | p[0];
+		break;
+	case 4:
+		for (unsigned x = 0; x < v->width; x++) {
+			unsigned index = 0;
+
+			for (unsigned plane = 0; plane < PLANES; plane++)
+				index |= (p[x / 8 * PLANES + plane] >> (7 - x % 8) & 1u) << plane;
+			out[x] = v->colors[index];
+		}
 		break;
 	case 8:
 		for (unsigned x = 0; x < v->width; x++)

@@ -23,7 +23,7 @@ enum vmm_screen_mode {
 struct vmm_screen_view {
 	enum vmm_screen_mode mode;
 	unsigned width, height; /* of the picture */
-	unsigned bits;		/* PIXELS: of one: 8, 15, 16, 24 or 32 */
+	unsigned bits;		/* PIXELS: of one: 4 (in planes), 8, 15, 16, 24 or 32 */
 	unsigned line_bytes;
 	unsigned start; /* of the first pixel or letter: bytes from the start of the file, or in the text's memory */
 	unsigned columns, rows, letter_height;

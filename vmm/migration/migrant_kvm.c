@@ -169,7 +169,7 @@ static uint64_t slot_first_page(const struct vmm_migrant *migrant, unsigned regi
 static int bitmaps_visit(struct vmm_migrant *migrant, vmm_dirty_fn *fn, void *fn_arg)
 {
 	struct vmm *vm = migrant->vm;
-	const int r = vmm_mem_smm_logs_take(vm, migrant->manual, migrant->scratch);
+	const int r = vmm_mem_extra_logs_take(vm, migrant->manual, migrant->scratch);
 
 	if (r < 0)
 		return r;

@@ -7,4 +7,4 @@ endif
 %C%_stamper_CFLAGS = $(AM_CFLAGS) -pthread
 %C%_stamper_LDFLAGS = -static -pthread
 %C%_stamper_LDADD = liblabcheck.a libcommon.a
-EXTRA_DIST += %D%/init %D%/iscsi-init %D%/platform-init %D%/smm_probe.c %D%/boot_sector.S %D%/tiny/efi_loader.c %D%/mkefi %D%/mksetup %D%/setup/uefi.c %D%/setup/bios.S %D%/mkguest %D%/mkpostgres %D%/ledger %D%/counter %D%/README.md
+EXTRA_DIST += %D%/init %D%/iscsi-init %D%/platform-init %D%/smm_probe.c %D%/boot_sector.S %D%/planes_sector.S %D%/tiny/efi_loader.c %D%/mkefi %D%/mksetup %D%/setup/uefi.c %D%/setup/bios.S %D%/mkguest %D%/mkpostgres %D%/ledger %D%/counter %D%/README.md

@@ -33,6 +33,7 @@ static void machine_new(void)
 	free(file);
 	file = calloc(1, VMM_VIDEO_FILE_BYTES);
 	CU_ASSERT_PTR_NOT_NULL_FATAL(file);
+	guest_framebuffer_add(file, GUEST_RAM_BYTES);
 	vmm_vga_init(&vga, &guest_host, (struct vmm_vga_regs *)(file + VMM_VIDEO_REGS_AT));
 	vmm_ps2_init(&ps2, &guest_host);
 	vmm_tablet_init(&tablet, &guest_host);
@@ -120,6 +121,49 @@ static void text_mode(void)
 	guest_outp(0x3c8, 1, 0);
 	for (unsigned i = 0; i < 48; i++)
 		guest_outp(0x3c9, 1, i >= 21 && i < 24 ? 42 : 0); /* colour 7 is grey */
+}
+
+/* 640 by 480 in 16 colours; colour 5 is white. */
+static void planar_mode(unsigned machine_version)
+{
+	guest_machine_version = machine_version;
+	machine_new();
+	guest_machine_version = 0;
+	guest_outp(0x3c2, 1, 0xe3);
+	for (const uint16_t *w = (const uint16_t[]){ 0x4f01, 0x3e07, 0x4009, 0xdf12, 0x2813, 0 }; *w; w++)
+		guest_outp(0x3d4, 2, *w);
+	guest_outp(0x3c4, 2, 0x0f02);
+	for (const uint16_t *w = (const uint16_t[]){ 0x0506, 0x0205, 0x2008, 0 }; *w; w++)
+		guest_outp(0x3ce, 2, *w);
+	for (const uint8_t *b = (const uint8_t[]){ 5, 9, 0x12, 0x0f, 0 }; *b; b++)
+		guest_outp(0x3c0, 1, *b);
+	guest_outp(0x3c8, 1, 9);
+	for (unsigned i = 0; i < 3; i++)
+		guest_outp(0x3c9, 1, 63);
+}
+
+static void test_planes(void)
+{
+	struct vmm_screen_view v;
+	uint32_t line[640];
+
+	planar_mode(6);
+	CU_ASSERT_TRUE(guest_vga_trapped);
+	guest_write(VMM_GPA_VGA + 80 * 479 + 1, 1, 5);
+	CU_ASSERT_EQUAL(vmm_mem_dirty_take(&guest_mem, 0), 1ull << 320 * 479 / VMM_PAGE_SIZE);
+	vmm_screen_look(file, &v);
+	CU_ASSERT_FATAL(v.width == 640 && v.height == 480);
+	vmm_screen_draw(file, &v, 479, 1, line);
+	for (unsigned x = 0; x < 640; x++)
+		CU_ASSERT_EQUAL(line[x], x == 10 ? 0xffffff : 0);
+	mode_set(800, 600, 32);
+	CU_ASSERT_FALSE(guest_vga_trapped);
+	dispi(VMM_DISPI_ENABLE, VMM_DISPI_ON);
+	CU_ASSERT_TRUE(guest_vga_trapped);
+	planar_mode(5);
+	CU_ASSERT_FALSE(guest_vga_trapped);
+	vmm_screen_look(file, &v);
+	CU_ASSERT_EQUAL(v.mode, VMM_SCREEN_DARK);
 }
 
 static void test_text(void)
@@ -323,6 +367,6 @@ static void test_state(void)
 }
 
 UNIT_MAIN("display", { "the framebuffer is where the guest puts it", test_framebuffer_moves }, { "pixels", test_pixels },
-	  { "text", test_text }, { "keyboard", test_keyboard }, { "scan codes", test_scan_codes },
+	  { "four planes", test_planes }, { "text", test_text }, { "keyboard", test_keyboard }, { "scan codes", test_scan_codes },
 	  { "characters", test_characters }, { "mouse", test_mouse }, { "tablet", test_tablet },
 	  { "state there and back, and cut short", test_state })

@@ -27,7 +27,7 @@ static struct vmm_bus guest_bus = { .serial = &guest_serial, .pm = &guest_pm, .p
 static unsigned guest_msis, guest_kicks, guest_areas, guest_irqs;
 static uint32_t guest_msi_data;
 static unsigned guest_machine_version; /* for the next guest_new() */
-static bool guest_line[16];
+static bool guest_line[16], guest_vga_trapped;
 static enum vmm_exit_reason guest_stopped;
 static char guest_out[256];
 static size_t guest_out_len;
@@ -69,6 +69,11 @@ static void guest_on_ready(void *arg)
 {
 }
 
+static void guest_on_vga_trap(void *arg, bool on)
+{
+	guest_vga_trapped = on;
+}
+
 static inline void guest_new(void)
 {
 	memset(guest_ram, 0, sizeof(guest_ram));
@@ -80,11 +85,19 @@ static inline void guest_new(void)
 	guest_stopped = VMM_EXIT_NONE;
 	vmm_mem_init(&guest_mem, guest_ram, GUEST_RAM_BYTES, guest_dirty);
 	guest_host = (struct vmm_host){ NULL,	       &guest_mem,    guest_on_msi, guest_on_irq,
-					guest_on_area, guest_on_kick, NULL,	    guest_on_stop, .machine_version = guest_machine_version };
+					guest_on_area, guest_on_kick, NULL,	    guest_on_stop, .machine_version = guest_machine_version,
+					.vga_trap = guest_on_vga_trap };
+	guest_vga_trapped = false;
 	vmm_pci_bus_init(&guest_pci, &guest_host);
 	vmm_serial_init(&guest_serial, &guest_host, VMM_GSI_COM1, guest_on_out, guest_on_ready,
 			NULL);
 	vmm_pm_init(&guest_pm, &guest_host, VMM_GSI_GED);
+}
+
+/* Its dirty pages count as those of RAM, so it may not be larger. */
+static inline void guest_framebuffer_add(uint8_t *host, uint64_t len_bytes)
+{
+	guest_mem.regions[guest_mem.n_regions++] = (struct vmm_mem_region){ .gpa = VMM_GPA_VIDEO, .len_bytes = len_bytes, .host = host, .video = true };
 }
 
 static inline uint32_t guest_in(unsigned port, unsigned len)

@@ -343,11 +343,31 @@ def hpet(m):
     yield from writable(m, (0xf0, 0xf4, 0x108, 0x10c, 0x100, 0x120, 0x140, 0x10))
 
 
-def vga(m):
-    def dispi(index, *value):
-        m.ask("outw", 0x1ce, index)
-        return m.ask("outw", 0x1cf, *value) if value else int(m.ask("inw", 0x1cf), 16)
+def dispi(m, index, *value):
+    m.ask("outw", 0x1ce, index)
+    return m.ask("outw", 0x1cf, *value) if value else int(m.ask("inw", 0x1cf), 16)
 
+
+def vga_window(m):
+    """Random drawing in 16 colours, then in banks of 256 and of 16 colours."""
+    rng = random.Random(1)
+    m.ask("outw", 0x3c4, 0x0604)
+    m.ask("outw", 0x3ce, 0x0506)
+    for bits in 0, 8, 4:
+        for write in ((4, 0), (1, 800), (2, 600), (3, bits), (4, 0x81)) if bits else ():
+            dispi(m, *write)
+        for step in range(1500):
+            index = rng.choice((0, 1, 2, 3, 4, 5, 5, 7, 8))
+            m.ask("outw", 0x3ce, (rng.randrange(256) & (0x0b if index == 5 else 0xff)) << 8 | index)
+            m.ask("outw", 0x3c4, (15 if bits == 8 else rng.randrange(16)) << 8 | 2)
+            if bits:
+                dispi(m, 5, rng.randrange(3))
+            size, offset = rng.choice((("b", rng.randrange(8)), ("l", 4), ("b", 0x10000)))
+            m.ask(f"write{size}", 0xa0000 + offset, rng.getrandbits(8 if size == "b" else 32))
+            yield f"read {bits} {step}", int(m.ask("readb", 0xa0000 + rng.randrange(8)), 16)
+
+
+def vga(m):
     for misc in 0, 0xff:
         m.out(0x3c2, misc)
         for port in 0x3b4, 0x3b5, *range(0x3c0, 0x3c9), *range(0x3ca, 0x3d0), 0x3d4, 0x3d5:
@@ -370,9 +390,9 @@ def vga(m):
                           ("panned", ((6, 2048), (8, 8), (9, 100))),
                           ("16 bits", ((4, 0), (3, 16), (4, 0xc1)))):
         for write in writes:
-            dispi(*write)
+            dispi(m, *write)
         for index in range(12):
-            yield f"vbe {title} {index:x}", dispi(index)
+            yield f"vbe {title} {index:x}", dispi(m, index)
 
 
 # Each probe gets a new machine.
@@ -385,7 +405,7 @@ PROBES = {
     "nvme": (configuration, registers, nvme_admin),
     "xhci": (configuration, registers, usb_requests),
     "tpm": (registers,),
-    "vga": (configuration, vga),
+    "vga": (configuration, vga, vga_window),
     "board": (i8042, uart, rtc, hpet),
     "watchdog": (configuration, registers),
     "panic": (configuration,),

@@ -57,6 +57,7 @@ static void drives_add(void)
 
 static void platform_add(void)
 {
+	static uint8_t framebuffer[VMM_VIDEO_BYTES];
 	static struct vmm_vga_regs regs;
 	static struct vmm_watchdog watchdog;
 	static struct vmm_panic panic;
@@ -65,6 +66,7 @@ static void platform_add(void)
 	static struct vmm_ps2 ps2;
 
 	guest_host.video_move = on_video_move;
+	guest_framebuffer_add(framebuffer, sizeof(framebuffer));
 	vmm_vga_init(&vga, &guest_host, &regs);
 	vmm_watchdog_init(&watchdog, &guest_host, on_arm, NULL);
 	vmm_panic_init(&panic, &guest_host, on_panic, NULL);
@@ -135,17 +137,18 @@ static void line_serve(char *line)
 {
 	const char *verb = strsep(&line, " ");
 	const uint64_t address = strtoull(line, &line, 0), value = strtoull(line, &line, 0);
-	const unsigned width = strchr(verb, 'b') ? 1 : strchr(verb, 'w') ? 2 : 4;
+	const char suffix = verb[strlen(verb) - 1];
+	const unsigned width = suffix == 'b' ? 1 : suffix == 'w' ? 2 : 4;
 
 	printf("OK 0x");
 	if (!strncmp(verb, "out", 3))
 		guest_outp((unsigned)address, width, (uint32_t)value);
 	else if (!strncmp(verb, "in", 2))
 		printf("%x", guest_in((unsigned)address, width));
-	else if (!strcmp(verb, "writel"))
-		guest_write(address, 4, value);
-	else if (!strcmp(verb, "readl"))
-		printf("%x", (unsigned)guest_read(address, 4));
+	else if (!strcmp(verb, "writel") || !strcmp(verb, "writeb"))
+		guest_write(address, width, value);
+	else if (!strcmp(verb, "readl") || !strcmp(verb, "readb"))
+		printf("%x", (unsigned)guest_read(address, width));
 	else if (!strcmp(verb, "read") && address < GUEST_RAM_BYTES)
 		for (size_t i = 0; i < value; i++)
 			printf("%02x", guest_ram[address + i]);
