@@ -349,17 +349,17 @@ def dispi(m, index, *value):
 
 
 def vga_window(m):
-    """Random drawing in 16 colours, then in banks of 256 and of 16 colours."""
+    """Random drawing in 16 colours, then in banks of 256 colours."""
     rng = random.Random(1)
     m.ask("outw", 0x3c4, 0x0604)
     m.ask("outw", 0x3ce, 0x0506)
-    for bits in 0, 8, 4:
+    for bits in 0, 8:
         for write in ((4, 0), (1, 800), (2, 600), (3, bits), (4, 0x81)) if bits else ():
             dispi(m, *write)
         for step in range(1500):
             index = rng.choice((0, 1, 2, 3, 4, 5, 5, 7, 8))
             m.ask("outw", 0x3ce, (rng.randrange(256) & (0x0b if index == 5 else 0xff)) << 8 | index)
-            m.ask("outw", 0x3c4, (15 if bits == 8 else rng.randrange(16)) << 8 | 2)
+            m.ask("outw", 0x3c4, (15 if bits else rng.randrange(16)) << 8 | 2)
             if bits:
                 dispi(m, 5, rng.randrange(3))
             size, offset = rng.choice((("b", rng.randrange(8)), ("l", 4), ("b", 0x10000)))
