@@ -9,6 +9,7 @@
 
 #include "clusterd/core/tolerance/tolerance.h"
 #include "clusterd/host/host_int.h"
+#include "clusterd/system/field.h"
 #include "clusterd/system/node_file.h"
 #include "common/cl_cleanup.h"
 #include "common/cl_log.h"
@@ -129,6 +130,22 @@ static void ages_load(struct cd_host *host, bool whole)
 }
 
 /*
+ * After a start the state may lag behind the stored events, and then makes their records again.  After a forced quorum, the same
+ * number may stand for another record.
+ */
+static bool is_known(const struct cd *cd, uint64_t number, const struct core_trace *trace)
+{
+	for (uint64_t id = cd->host->events_next; id-- > cd_host_events_first(cd);) {
+		const uint64_t has = cd_host_event_number(cd, id);
+
+		if (has && has <= number)
+			return has == number && cd_field_count(cd_host_event_get(cd, id), "seq") == trace->seq &&
+			       cd_field_count(cd_host_event_get(cd, id), "ts_ms") == trace->wall_ms;
+	}
+	return false;
+}
+
+/*
  * Takes the trace records that the state got since the last look.  Their
  * number is the same on every node; a snapshot may have skipped some.
  */
@@ -145,7 +162,8 @@ void cd_events_take(struct cd *cd)
 		const struct core_trace *trace =
 			&st->trace[(st->trace_next + 2 * CORE_TRACE_MAX - back) % CORE_TRACE_MAX];
 
-		event_new(cd, n + 1, trace_json(st, trace));
+		if (!is_known(cd, n + 1, trace))
+			event_new(cd, n + 1, trace_json(st, trace));
 		cd_ages_note(cd->host, trace->object, trace->name, trace->before != trace->after, trace->wall_ms);
 	}
 	cd->host->traced = st->trace_total;

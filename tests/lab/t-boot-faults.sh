@@ -78,7 +78,7 @@ part_vmms() {
 	wait_for 300 "the guest resets again" generation_exceeds nested "$was"
 	events=$(event_count n2 '.*' nested)
 	wait_for 900 "the loop ends" has_event n2 VM_BOOTED nested
-	is "14 $((events + 1))" "$(generation nested) $(event_count n2 '.*' nested)" "generation and events"
+	is "14 $((events + 1))" "$(on n1 grep -c 'vm-start nested: done' /var/log/clusterd.log) $(event_count n2 '.*' nested)" "vmms and events"
 	is_healthy nested || fail "the fault stays"
 }
 

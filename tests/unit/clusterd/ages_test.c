@@ -77,9 +77,11 @@ static void idle(void)
 /* clusterd starts again, and has its events from the store. */
 static void restart(void)
 {
+	static struct core_state lagging;
 	struct cd_host *before;
 
 	world();
+	core_state_copy(&lagging, &st);
 	flow_wall_ms = began_ms - HOUR_MS;
 	flow_setting("silent-ms", 30000);
 	take();
@@ -91,6 +93,9 @@ static void restart(void)
 		cd_events_load(&cd, &(struct cd_event){ .id = id, .seq = before->events[id].number, .json = text });
 		free(text);
 	}
+	/* The last entry is applied only when the node hears that it was committed. */
+	core_state_copy(&cd.host->replica->st, &lagging);
+	cd_events_take(&cd);
 	take();
 	CU_ASSERT_EQUAL(cd.host->events_next, before->events_next);
 	CU_ASSERT_TRUE(vm_age_ms("web") >= 2 * HOUR_MS);
