@@ -59,6 +59,8 @@
 #define VMM_GPA_ECAM_LOW  0xb0000000u
 #define VMM_GPA_ECAM_HIGH 0xe0000000u
 #define VMM_GPA_ECAM_SIZE 0x10000000u
+/* In pc-6's tables.  Linux probes each device number of each bus up to this one, with two exits for each. */
+#define VMM_PCI_LAST_BUS 15u
 /* What the vmm and a migration call the framebuffer; the guest puts it where it likes. */
 #define VMM_GPA_VIDEO	 0xd0000000u
 #define VMM_GPA_IOAPIC	 0xfec00000u

@@ -371,7 +371,7 @@ static void tpm_table_build(uint8_t *t, const struct vmm_acpi_machine *m)
 static void mcfg_build(uint8_t *t, uint32_t ecam_gpa)
 {
 	put64(t + 44, ecam_gpa);
-	t[55] = 255;
+	t[55] = VMM_PCI_LAST_BUS;
 	header_put(t, "MCFG", 1, MCFG_BYTES);
 }
 

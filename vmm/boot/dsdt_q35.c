@@ -72,7 +72,7 @@ void dsdt_q35_root(struct aml *a, const struct vmm_acpi_machine *m)
 	aml_constant(a, "_UID", 0);
 	capabilities_method(a);
 	crs = aml_crs_open(a);
-	aml_crs_bus(a, 0, 255);
+	aml_crs_bus(a, 0, VMM_PCI_LAST_BUS);
 	aml_crs_io(a, VMM_PORT_PCI_ADDR, 8);
 	dsdt_pc4_windows(a);
 	aml_crs_mem32(a, (uint32_t)VMM_GPA_HOLE_FIRMWARE, m->ecam_gpa - 1);
