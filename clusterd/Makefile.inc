@@ -13,4 +13,5 @@ include clusterd/protect/Makefile.inc
 include clusterd/pulse/Makefile.inc
 include clusterd/failover/Makefile.inc
 include clusterd/health/Makefile.inc
+include clusterd/connections/Makefile.inc
 include clusterd/cpu/Makefile.inc

@@ -22,6 +22,7 @@
 #include "clusterd/admission/roles.h"
 #include "clusterd/balance/balance.h"
 #include "clusterd/balance/memory.h"
+#include "clusterd/connections/connections.h"
 #include "clusterd/cpu/keeper.h"
 #include "clusterd/daemon.h"
 #include "clusterd/effects/effects.h"
@@ -265,6 +266,7 @@ static void on_timer(void *arg)
 		cd_cpu_keep(cd);
 		cd_network_keep(cd);
 		heartbeats_keep(cd);
+		cd_connections_keep(cd);
 		cd_health_keep(cd);
 	}
 	cd_host_corosync_keep(cd);

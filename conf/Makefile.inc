@@ -19,7 +19,7 @@ $(units_made) $(wdmd_SCRIPTS): %: %.in Makefile
 
 # Settings that keep the host's services away from VMs' disks (holdfast-host(8)).
 dist_sbin_SCRIPTS = %D%/holdfast-host
-dist_pkglibexec_SCRIPTS = %D%/build-appliance %D%/certbot-deploy %D%/drain-node %D%/support-report %D%/ups-hook %D%/vms-cgroup
+dist_pkglibexec_SCRIPTS = %D%/build-appliance %D%/certbot-deploy %D%/drain-node %D%/share-mount %D%/support-report %D%/ups-hook %D%/vms-cgroup
 dist_pkglibexec_SCRIPTS += clusterd/import/vm-adapt
 udevrulesdir = $(prefix)/lib/udev/rules.d
 dist_udevrules_DATA = %D%/udev/11-holdfast.rules %D%/udev/61-holdfast.rules

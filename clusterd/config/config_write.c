@@ -161,7 +161,7 @@ json_t *cd_config_write(const struct core_state *st)
 			 sorted(vms), "fence_devices", sorted(devices));
 	/* Older releases do not know these members. */
 	if (st->networks.count)
-		json_object_set_new(root, "networking", cd_netdefs_json(st));
+		json_object_set_new(root, "networking", cd_netdefs_json(st, ~0u));
 	if (st->protect_count)
 		json_object_set_new(root, "protection", cd_protects_json(st, CORE_FOR(PEER) | CORE_FOR(TARGET) | CORE_FOR(JOB), false));
 	if (json_array_size(resources))

@@ -20,14 +20,27 @@ json_t *cd_netdef_json(const struct core_netdef *def)
 			 "settings", settings);
 }
 
-json_t *cd_netdefs_json(const struct core_state *st)
+json_t *cd_netdefs_json(const struct core_state *st, unsigned kinds)
 {
 	json_t *list = json_array();
 
 	for (unsigned kind = 0; kind < CORE_NETDEF_KINDS; kind++)
-		for (unsigned i = 0; i < st->networks.count; i++)
+		for (unsigned i = 0; kinds >> kind & 1 && i < st->networks.count; i++)
 			if (st->netdefs[i].kind == kind)
 				json_array_append_new(list, cd_netdef_json(&st->netdefs[i]));
+	return list;
+}
+
+json_t *cd_netdef_settings_describe(unsigned kinds)
+{
+	json_t *list = json_array();
+
+	for (unsigned kind = 0; kind < CORE_NETDEF_KINDS; kind++)
+		for (const struct core_field *f = core_fields(CORE_SCOPE_NETDEF); f->tag; f++)
+			if ((f->bit & kinds) >> kind & 1)
+				json_array_append_new(
+					list,
+					cd_field_describe(core_netdef_noun((uint8_t)kind), f));
 	return list;
 }
 

@@ -298,6 +298,10 @@ static void by_hand(const json_t *config, const json_t *nodes, json_t *missing)
 	json_array_foreach(json_object_get(config, "nodes"), i, item)
 		if (!ctl_find(nodes, "name", ctl_text(item, "name")))
 			json_array_append_new(missing, json_sprintf("node %s: add the node with `cluster join`", ctl_text(item, "name")));
+	json_array_foreach(json_object_get(config, "networking"), i, item)
+		if (ctl_text(json_object_get(item, "settings"), "user")[0])
+			json_array_append_new(missing, json_sprintf("%s %s: a backup has no password; if `%s list` lacks it, use `%s set`", ctl_text(item, "kind"),
+								    ctl_text(item, "name"), ctl_text(item, "kind"), ctl_text(item, "kind")));
 	json_array_foreach(json_object_get(config, "fence_devices"), i, item)
 		json_array_append_new(missing, json_sprintf("fence device %s: add the device and its secrets with `fence device add`", ctl_text(item, "name")));
 }

@@ -57,6 +57,7 @@ struct ctl {
 	bool require_totp, unattended, warm;
 	const char *role_tags, *deadline, *save;
 	const char *from, *shutdown_timeout, *user, *password_file, *fingerprint; /* import sources */
+	const char *mutual_password_file;
 	bool power_off, keep_snapshots, abandon;
 	long timeout_s;
 	bool command_timeout; /* --timeout follows the command's words and precedes --force */

@@ -12,6 +12,7 @@
 #include "clusterd/config/durations.h"
 #include "clusterd/config/guest_os.h"
 #include "clusterd/core/vm/settings/field.h"
+#include "clusterd/core/network/storage.h"
 #include "clusterd/ctl/access.h"
 #include "clusterd/ctl/import/batch/batch.h"
 #include "clusterd/ctl/bulk/bulk.h"
@@ -108,6 +109,7 @@ static const struct {
 	SCOPED_TEXT("fingerprint", fingerprint),
 	SCOPED_TEXT("from", from),
 	SCOPED_FLAG("keep-snapshots", keep_snapshots),
+	SCOPED_TEXT("mutual-password-file", mutual_password_file),
 	SCOPED_TEXT("password-file", password_file),
 	SCOPED_FLAG("power-off", power_off),
 	SCOPED_FLAG("require-totp", require_totp),
@@ -186,8 +188,9 @@ static void options_make(struct option *out, const struct ctl_command *cmd)
 
 	if (cmd && (cmd->run == ctl_protect || cmd->run == ctl_backup_file))
 		n = ctl_protect_options(cmd, NETDEF_FIRST, out);
-	for (const struct core_field *f = core_fields(CORE_SCOPE_NETDEF); f->tag && cmd && cmd->run == ctl_network_change; f++)
-		out[n++] = (struct option){ f->option, required_argument, NULL, NETDEF_FIRST + f->tag };
+	for (const struct core_field *f = core_fields(CORE_SCOPE_NETDEF); f->tag && cmd; f++)
+		if (cmd->run == (f->bit & CORE_STORAGE_KINDS ? ctl_storage_change : ctl_network_change))
+			out[n++] = (struct option){ f->option, required_argument, NULL, NETDEF_FIRST + f->tag };
 	for (unsigned i = 0; policy && i < CTL_POLICY_OPTIONS; i++)
 		out[n++] = (struct option){ ctl_policy_options[i], required_argument, NULL,
 					    POLICY_FIRST + (int)i };

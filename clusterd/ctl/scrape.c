@@ -51,7 +51,7 @@ static void imports_add(struct ctl *ctl, json_t *status)
 static int text_make(struct ctl *ctl, char **ret_text)
 {
 	json_t *status, *meters = NULL;
-	json_auto_t *networks = NULL;
+	json_auto_t *networks = NULL, *storage = NULL;
 	size_t len;
 	FILE *text;
 	int rc = ctl_call(ctl, ctl_request_new("status"), QUESTION_MS, &status);
@@ -70,6 +70,9 @@ static int text_make(struct ctl *ctl, char **ret_text)
 	if (ctl_number(status, "level") >= CORE_LEVEL_R3 &&
 	    ctl_call(ctl, json_pack("{s:s s:b}", "do", "network-list", "local", 1), QUESTION_MS, &networks) == CTL_OK)
 		ctl_network_metrics_print(text, networks);
+	if (ctl_number(status, "level") >= CORE_LEVEL_R5 &&
+	    ctl_call(ctl, json_pack("{s:s s:b}", "do", "storage-list", "local", 1), QUESTION_MS, &storage) == CTL_OK)
+		ctl_storage_metrics_print(text, storage);
 	if (fclose(text))
 		abort();
 	json_decref(status);

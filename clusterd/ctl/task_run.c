@@ -13,6 +13,7 @@
 #include "clusterd/ctl/import/source.h"
 #include "clusterd/ctl/vm_backup.h"
 #include "clusterd/system/paths.h"
+#include "clusterd/system/share_table.h"
 #include "clusterd/worker/confine.h"
 #include "clusterd/tasks/location.h"
 #include "common/cl_cleanup.h"
@@ -37,6 +38,8 @@ static int locate(const struct ctl *ctl, const char *text, struct cd_task_locati
 	if (!cd_task_location_parse(text, ret))
 		return ctl_error(ctl, CTL_FAILED, "EINVAL", "%s: expected %s", text,
 				 CD_LOCATION_ALLOWED);
+	if (cd_share_is_absent(ret->path))
+		return ctl_error(ctl, CTL_FAILED, "ENOTCONN", "%s " CD_SHARE_ABSENT, text);
 	if (ret->volume[0]) {
 		fd = cd_volume_open(ret->volume);
 		if (fd < 0)

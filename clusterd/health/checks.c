@@ -8,6 +8,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "clusterd/connections/connections.h"
 #include "clusterd/iscsi/logins.h"
 #include "clusterd/system/exec.h"
 #include "clusterd/system/paths.h"
@@ -93,6 +94,7 @@ static json_t *settings_problems(const char *root)
 
 json_t *cd_health_check(const char *root)
 {
-	return json_pack("{s:o s:o s:o}", "memory", memory_problems(root), "settings",
-			 settings_problems(root), "iscsi", cd_iscsi_logins_problems(root));
+	return json_pack("{s:o s:o s:o s:o}", "memory", memory_problems(root), "settings",
+			 settings_problems(root), "iscsi", cd_iscsi_logins_problems(root),
+			 "connections", cd_connections_problems());
 }

@@ -10,8 +10,8 @@
 uint32_t cd_health_memory_mib(void);
 
 /*
- * {iscsi, memory, settings}, each a list of sentences.  A sentence has no figure that changes by
- * itself, because each new text is an entry of the log and a notification.  Worker.
+ * {connections, iscsi, memory, settings}, each a list of sentences.  A sentence has no figure that
+ * changes by itself, because each new text is an entry of the log and a notification.  Worker.
  */
 json_t *cd_health_check(const char *root);
 

@@ -9,6 +9,7 @@
 #include <errno.h>
 #include <limits.h>
 #include <pthread.h>
+#include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -38,6 +39,7 @@ enum {
 	ISCSI_ERR_ISCSID_COMM_ERR = 18,
 	ISCSI_ERR_FATAL_LOGIN = 19,
 	ISCSI_ERR_ISCSID_NOTCONN = 20,
+	ISCSI_ERR_NO_OBJS_FOUND = 21,
 	ISCSI_ERR_LOGIN_AUTH_FAILED = 24,
 	NOT_INSTALLED = 127,
 };
@@ -51,6 +53,7 @@ struct attempt {
 /* By name, the logins that are not up: {since_ms, due_ms, status}.  NULL before the first round. */
 static json_t *missing;
 static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER; /* for those who only read */
+static atomic_uint hurries, hurries_served;
 
 static const char *name_of(const struct cd_iscsi_login *login, char out[NAME_BYTES])
 {
@@ -131,6 +134,7 @@ static void stale_lock_remove(const char *root, uint64_t now_ms)
 
 void cd_iscsi_logins_retry(const char *root, uint64_t now_ms)
 {
+	const unsigned hurry = hurries; /* before the records are read */
 	CL_CLEANUP_FREE struct cd_iscsi_login *logins = NULL;
 	const int n = cd_iscsi_records_read(root, &logins);
 	const json_int_t now = (json_int_t)now_ms;
@@ -150,6 +154,9 @@ void cd_iscsi_logins_retry(const char *root, uint64_t now_ms)
 			continue;
 		entry = entry_carry(name_of(login, name), now);
 		json_object_set_new(next, name, entry);
+		if (hurry != hurries_served)
+			json_object_update_new(
+				entry, json_pack("{s:I s:I}", "since_ms", now, "due_ms", now));
 		if (now < number_of(entry, "due_ms") || count == TRIES_MAX || (leading && leads))
 			continue;
 		leads |= leading;
@@ -173,9 +180,20 @@ void cd_iscsi_logins_retry(const char *root, uint64_t now_ms)
 	json_decref(missing);
 	missing = next;
 	pthread_mutex_unlock(&lock);
+	hurries_served = hurry;
 }
 
-static const char *cause_of(json_int_t status)
+void cd_iscsi_logins_hurry(void)
+{
+	hurries++;
+}
+
+bool cd_iscsi_logins_are_hurried(void)
+{
+	return hurries != hurries_served;
+}
+
+const char *cd_iscsi_status_cause(json_int_t status)
 {
 	switch (status) {
 	case 0: /* not tried yet */
@@ -194,6 +212,8 @@ static const char *cause_of(json_int_t status)
 	case ISCSI_ERR_ISCSID_COMM_ERR:
 	case ISCSI_ERR_ISCSID_NOTCONN:
 		return ": iscsid does not answer";
+	case ISCSI_ERR_NO_OBJS_FOUND:
+		return ": the array offers no target to this initiator name";
 	case NOT_INSTALLED:
 		return ": iscsiadm is not installed";
 	default:
@@ -201,7 +221,7 @@ static const char *cause_of(json_int_t status)
 	}
 }
 
-static json_t *problem_of(const struct cd_iscsi_login *login)
+json_t *cd_iscsi_login_problem(const struct cd_iscsi_login *login)
 {
 	char name[NAME_BYTES];
 	json_int_t status;
@@ -214,7 +234,7 @@ static json_t *problem_of(const struct cd_iscsi_login *login)
 	pthread_mutex_lock(&lock);
 	status = number_of(json_object_get(missing, name), "status");
 	pthread_mutex_unlock(&lock);
-	return json_sprintf("no iSCSI login to %s%s", name, cause_of(status));
+	return json_sprintf("no iSCSI login to %s%s", name, cd_iscsi_status_cause(status));
 }
 
 json_t *cd_iscsi_logins_problems(const char *root)
@@ -228,6 +248,6 @@ json_t *cd_iscsi_logins_problems(const char *root)
 			list, json_sprintf("the iSCSI logins cannot be checked: %s", strerror(-n)));
 	for (int i = 0; i < n; i++)
 		if (logins[i].state != CD_ISCSI_UP)
-			json_array_append_new(list, problem_of(&logins[i]));
+			json_array_append_new(list, cd_iscsi_login_problem(&logins[i]));
 	return list;
 }

@@ -15,6 +15,7 @@
 
 #define RECORD_MAX 65536u
 #define VALUE_MAX  256u
+#define AUTH	   "node.session.auth."
 
 static int glob_error(const char *path, int error)
 {
@@ -56,15 +57,14 @@ static void portal_format(const char *address, const char *port, struct cd_iscsi
 		       v6 ? "]" : "", port);
 }
 
-/* False: the record is not `automatic`, or lacks what a login needs. */
+/* False: the record lacks what a login needs. */
 static bool record_parse(const char *record, struct cd_iscsi_login *login)
 {
 	char value[VALUE_MAX], port[VALUE_MAX];
 
-	if (strcmp(value_of(record, "node.startup", value), "automatic") != 0 &&
-	    strcmp(value_of(record, "node.conn[0].startup", value), "automatic") != 0)
-		return false;
 	*login = (struct cd_iscsi_login){ .state = CD_ISCSI_NO_SESSION };
+	login->automatic = !strcmp(value_of(record, "node.startup", value), "automatic") ||
+			   !strcmp(value_of(record, "node.conn[0].startup", value), "automatic");
 	login->leading = strcmp(value_of(record, "node.leading_login", value), "Yes") == 0;
 	login->scans = strcmp(value_of(record, "node.session.scan", value), "manual") != 0;
 	value_of(record, "iface.iscsi_ifacename", value);
@@ -157,7 +157,7 @@ static int records_find(const char *root, glob_t *found)
 	return rc;
 }
 
-int cd_iscsi_records_read(const char *root, struct cd_iscsi_login **ret_logins)
+static int records_read(const char *root, bool all, struct cd_iscsi_login **ret_logins)
 {
 	glob_t found = { 0 };
 	int rc = records_find(root, &found), n = 0;
@@ -174,7 +174,8 @@ int cd_iscsi_records_read(const char *root, struct cd_iscsi_login **ret_logins)
 			continue;
 		rc = cd_file_read(path, RECORD_MAX, &record, &len);
 		if (rc == 0) {
-			n += record_parse(record, &logins[n]);
+			if (record_parse(record, &logins[n]) && (all || logins[n].automatic))
+				(void)snprintf(logins[n++].path, sizeof(logins->path), "%s", path);
 			explicit_bzero(record, len); /* CHAP secrets */
 			free(record);
 		} else if (rc == -ENOENT) { /* deleted meanwhile */
@@ -186,4 +187,71 @@ int cd_iscsi_records_read(const char *root, struct cd_iscsi_login **ret_logins)
 		rc = sessions_apply(root, logins, n);
 	*ret_logins = logins;
 	return rc < 0 ? rc : n;
+}
+
+int cd_iscsi_records_read(const char *root, struct cd_iscsi_login **ret_logins)
+{
+	return records_read(root, false, ret_logins);
+}
+
+int cd_iscsi_records_read_all(const char *root, struct cd_iscsi_login **ret_logins)
+{
+	return records_read(root, true, ret_logins);
+}
+
+static void credentials_print(FILE *out, const char *suffix, const char *user, const char *password)
+{
+	if (user[0])
+		(void)fprintf(out, AUTH "username%s = %s\n" AUTH "password%s = %s\n", suffix, user,
+			      suffix, password);
+}
+
+int cd_iscsi_record_configure(const struct cd_iscsi_login *login, const struct cd_iscsi_chap *chap)
+{
+	static const char *const ours[] = { "node.startup", "node.conn[0].startup",
+					    AUTH "authmethod", AUTH "username", AUTH "password" };
+	char *before = NULL, *after = NULL;
+	size_t len = 0;
+	int rc = cd_file_read(login->path, RECORD_MAX, &before, NULL);
+	FILE *out = rc == 0 ? open_memstream(&after, &len) : NULL;
+
+	if (!out) {
+		cl_secret_free(before);
+		return rc < 0 ? rc : -ENOMEM;
+	}
+	for (const char *line = before; *line; line += strcspn(line, "\n"), line += *line == '\n') {
+		bool keep = true;
+
+		for (size_t i = 0; i < CL_ARRAY_LEN(ours); i++)
+			keep &= strncmp(line, ours[i], strlen(ours[i])) != 0;
+		if (keep)
+			(void)fprintf(out, "%.*s\n", (int)strcspn(line, "\n"), line);
+	}
+	(void)fprintf(out, "node.startup = %s\n" AUTH "authmethod = %s\n",
+		      chap ? "automatic" : "manual", chap && chap->user[0] ? "CHAP" : "None");
+	if (chap) {
+		credentials_print(out, "", chap->user, chap->password);
+		credentials_print(out, "_in", chap->mutual_user, chap->mutual_password);
+	}
+	rc = fclose(out) ? -ENOMEM : strcmp(before, after) != 0;
+	if (rc > 0)
+		rc = cd_file_write(login->path, 0600, after, len) ?: 1;
+	cl_secret_free(before);
+	cl_secret_free(after);
+	return rc;
+}
+
+json_t *cd_iscsi_initiator(const char *path)
+{
+	static const char key[] = "InitiatorName=";
+	CL_CLEANUP_FREE char *text = NULL;
+	int rc = cd_file_read(path, 65536, &text, NULL);
+
+	if (rc < 0)
+		return rc == -ENOENT ? json_string("") : json_null();
+	for (const char *line = text; *line; line += strcspn(line, "\n"), line += *line == '\n')
+		if (strncmp(line, key, sizeof(key) - 1) == 0)
+			return json_stringn(line + sizeof(key) - 1,
+					    strcspn(line + sizeof(key) - 1, " \t\r\n"));
+	return json_string("");
 }

@@ -221,7 +221,7 @@ static void definition_add(const struct builder *b, const struct core_netdef *de
 	if (def->kind == CORE_NETDEF_PCI)
 		json_object_update_new(object_of(b, def),
 				       pool_json(b->st, b->node, def->name, def));
-	if (def->kind == CORE_NETDEF_ACL || def->kind == CORE_NETDEF_PCI)
+	if (def->kind == CORE_NETDEF_ACL || def->kind >= CORE_NETDEF_PCI)
 		return;
 	if (!def->parent[0])
 		object_add(b, def);

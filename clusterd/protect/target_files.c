@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Makes this node's files match the cluster's repositories and access records: fetches missing
- * secrets from the other members, and deletes the secrets and caches that nothing uses.
+ * Makes this node's files match the cluster's repositories, access records and storage definitions:
+ * fetches missing secrets from the other members, and deletes the secrets and caches that nothing
+ * uses.
  *
  * A secret is written before its log entry. So an unused secret goes only if this process has seen
  * it in use, or after an hour; and none goes while one is missing, since it may have the same key.
@@ -144,6 +145,15 @@ static json_t *targets_of(const struct core_state *st)
 			json_object_set_new(
 				targets, key,
 				json_pack("{s:I}", "id", (json_int_t)st->accesses[i].secrets_id));
+	}
+	for (const struct core_netdef *d = st->netdefs; d < st->netdefs + st->networks.count; d++) {
+		char key[CL_NAME_MAX + 2];
+
+		if (!d->secrets_id)
+			continue;
+		snprintf(key, sizeof(key), "//%.63s", d->name);
+		json_object_set_new(targets, key,
+				    json_pack("{s:I}", "id", (json_int_t)d->secrets_id));
 	}
 	return targets;
 }

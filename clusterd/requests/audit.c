@@ -90,6 +90,8 @@ void cd_audit(struct cd_ipc_call *call, const json_t *request)
 		object = file;
 		r->later_part = cd_field_text(request, "id")[0];
 	}
+	if (strcmp(verb->name, "support-report") == 0)
+		r->later_part = cd_field_text(request, "id")[0];
 	r->files = strncmp(verb->name, "backup-file-", strlen("backup-file-")) == 0;
 	if (r->files) {
 		char path[CD_GUEST_TEXT_MAX];

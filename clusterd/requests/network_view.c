@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* The reply to `network-list`. */
-#include "clusterd/config/field_json.h"
 #include "clusterd/config/netdef_json.h"
+#include "clusterd/core/network/storage.h"
 #include "clusterd/network/model.h"
 #include "clusterd/requests/request_network.h"
 
@@ -98,23 +98,10 @@ static json_t *port_view(const json_t *node, const char *tap, const json_t *port
 		"blocked_frames", json_integer_value(net_at(node, "drops", tap)));
 }
 
-static json_t *settings_describe(void)
-{
-	json_t *list = json_array();
-
-	for (unsigned kind = 0; kind < CORE_NETDEF_KINDS; kind++)
-		for (const struct core_field *f = core_fields(CORE_SCOPE_NETDEF); f->tag; f++)
-			if (f->bit >> kind & 1)
-				json_array_append_new(
-					list,
-					cd_field_describe(core_netdef_noun((uint8_t)kind), f));
-	return list;
-}
-
 json_t *cd_network_view(const struct core_state *st, const json_t *nodes)
 {
-	json_t *objects = cd_netdefs_json(st), *ports = json_array(), *warnings = json_array(),
-	       *item;
+	json_t *objects = cd_netdefs_json(st, ~CORE_STORAGE_KINDS), *ports = json_array(),
+	       *warnings = json_array(), *item;
 	size_t i;
 
 	json_array_foreach(objects, i, item)
@@ -139,5 +126,5 @@ json_t *cd_network_view(const struct core_state *st, const json_t *nodes)
 	}
 	return json_pack("{s:b s:o s:o s:o s:o s:o}", "ok", 1, "objects", objects, "bridges",
 			 bridges_view(nodes), "ports", ports, "warnings", warnings, "settings",
-			 settings_describe());
+			 cd_netdef_settings_describe(~CORE_STORAGE_KINDS));
 }

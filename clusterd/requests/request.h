@@ -147,6 +147,7 @@ void cd_request_validate(struct cd *cd, struct cd_ipc_call *call, const json_t *
 void cd_request_ask(struct cd *cd, struct cd_ipc_call *call, const struct core_node *n, json_t *question);
 /* The same for an answer that is not the reply.  The answer is borrowed, and NULL if the node gave none. */
 void cd_request_inquire(struct cd *cd, const struct core_node *n, json_t *question, void (*answered)(void *arg, json_t *answer), void *arg);
+void cd_request_support_report(struct cd *cd, struct cd_ipc_call *call, const json_t *request);
 void cd_request_node_run(struct cd *cd, struct cd_ipc_call *call, const json_t *request);
 
 /* ---- request_agent.c ---- */

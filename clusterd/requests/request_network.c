@@ -117,8 +117,7 @@ static bool node_plan(const struct survey *s, const json_t *described, json_t *s
 	return !problem;
 }
 
-static bool definition_valid(const struct cd *cd, struct cd_ipc_call *call,
-			     const struct core_netdef *def)
+bool cd_netdef_valid(const struct cd *cd, struct cd_ipc_call *call, const struct core_netdef *def)
 {
 	struct core_answer answer = { 0 };
 
@@ -133,7 +132,7 @@ static void change_continue(const struct survey *s)
 {
 	json_auto_t *steps = json_array(), *affected = json_array();
 
-	if (!definition_valid(s->cd, s->call, &s->cmd->netdef))
+	if (!cd_netdef_valid(s->cd, s->call, &s->cmd->netdef))
 		return;
 	for (size_t i = 0; i < json_array_size(s->nodes); i++)
 		if (!node_plan(s, json_array_get(s->nodes, i), steps, affected))
@@ -190,11 +189,10 @@ static void survey_begin(struct cd *cd, struct cd_ipc_call *call, const json_t *
 	cd_pool_submit(cd->work, &s->job);
 }
 
-/* NULL: the error was sent. */
-static struct core_command *command_read(struct cd *cd, struct cd_ipc_call *call,
-					 const json_t *request, enum core_command_kind kind)
+struct core_command *cd_netdef_command(struct cd *cd, struct cd_ipc_call *call,
+				       const json_t *request, enum core_command_kind kind,
+				       bool create)
 {
-	const bool create = net_is(request, "do", "network-create");
 	const struct core_netdef *old =
 		create ? NULL : core_netdef_find(cd_state(cd), cd_field_text(request, "name"));
 	struct core_command *cmd = cd_request_command(kind);
@@ -220,9 +218,10 @@ static struct core_command *command_read(struct cd *cd, struct cd_ipc_call *call
 
 void cd_request_network_define(struct cd *cd, struct cd_ipc_call *call, const json_t *request)
 {
-	struct core_command *cmd = command_read(cd, call, request, CORE_CMD_NET_DEFINE);
+	struct core_command *cmd = cd_netdef_command(cd, call, request, CORE_CMD_NET_DEFINE,
+						     net_is(request, "do", "network-create"));
 
-	if (cmd && definition_valid(cd, call, &cmd->netdef))
+	if (cmd && cd_netdef_valid(cd, call, &cmd->netdef))
 		survey_begin(cd, call, request, cmd);
 	else
 		free(cmd);
@@ -230,7 +229,7 @@ void cd_request_network_define(struct cd *cd, struct cd_ipc_call *call, const js
 
 void cd_request_network_delete(struct cd *cd, struct cd_ipc_call *call, const json_t *request)
 {
-	struct core_command *cmd = command_read(cd, call, request, CORE_CMD_NET_DELETE);
+	struct core_command *cmd = cd_netdef_command(cd, call, request, CORE_CMD_NET_DELETE, false);
 
 	if (cmd)
 		cd_request_propose(cd, call, cmd);

@@ -89,6 +89,21 @@ void cd_request_inquire(struct cd *cd, const struct core_node *n, json_t *questi
 	run_submit(cd, &(struct run){ .answered = answered, .arg = arg }, n, question);
 }
 
+void cd_request_support_report(struct cd *cd, struct cd_ipc_call *call, const json_t *request)
+{
+	const char *name = cd_field_text(request, "name");
+	const struct core_node *n = name[0] ? core_node_find(cd_state(cd), name) : &cd_state(cd)->nodes[cd->self->id];
+
+	if (!n)
+		cd_ipc_reply_error(call, ENOENT, "node %.64s: there is no such node", name);
+	else if (!(cd_host_status(cd).ring_nodes & CORE_NODE_BIT(n->id)) && n->id != cd->self->id)
+		cd_ipc_reply_error(call, EHOSTDOWN, "node %s is not a corosync member; run `clusterctl report` there", name);
+	else
+		cd_request_ask(cd, call, n,
+			       json_pack("{s:i s:s s:s s:s s:I}", "version", CD_JOIN_VERSION, "ask", "support-report", "id", cd_field_text(request, "id"),
+					 "action", name[0] ? "node" : "cluster", "offset", (json_int_t)cd_field_count(request, "offset")));
+}
+
 void cd_request_node_run(struct cd *cd, struct cd_ipc_call *call, const json_t *request)
 {
 	const char *name = cd_request_name(call, request, "name");

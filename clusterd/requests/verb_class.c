@@ -67,6 +67,11 @@ enum {
 	CLASS(cd_request_fence_device_add, CD_CHANGES),
 	CLASS(cd_request_fence_agents, CD_LOOKS),
 	CLASS(cd_request_luns, CD_LOOKS),
+	CLASS(cd_request_lun_rescan, CD_CHANGES),
+	CLASS(cd_request_storage_define, CD_CHANGES),
+	CLASS(cd_request_storage_remove, CD_CHANGES),
+	CLASS(cd_request_storage_list, CD_LOOKS),
+	CLASS(cd_request_support_report, CD_CHANGES), /* the nodes' logs are for administrators */
 	CLASS(cd_request_volume_add, CD_CHANGES),
 	CLASS(cd_request_vm_create, CD_CHANGES),
 	CLASS(cd_request_vm_set, CD_CHANGES),

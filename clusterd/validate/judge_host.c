@@ -13,6 +13,8 @@ static const struct {
 	{ "iscsi", "iSCSI logins", "a session with a LUN for each automatic record",
 	  "check the portal and the array's access list; clusterd keeps trying. For a portal that "
 	  "this node does not use, set node.startup to manual with iscsiadm" },
+	{ "connections", "iSCSI targets and shares", "each of the cluster's is set up on the node",
+	  "see `clusterctl iscsi list` and `clusterctl share list`; clusterd keeps trying" },
 	{ "memory", "available memory", "at least 64 MiB and 1 % of the host's memory",
 	  "migrate a VM away, and raise `cluster set --host-reserve-mib`" },
 	{ "settings", "settings", "huge pages for VMs; cgroups, limits and OOM scores can be set",

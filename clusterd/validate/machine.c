@@ -12,6 +12,7 @@
 #include <sys/utsname.h>
 #include <unistd.h>
 
+#include "clusterd/iscsi/records.h"
 #include "clusterd/system/exec.h"
 #include "clusterd/system/paths.h"
 #include "clusterd/system/watchdog.h"
@@ -90,20 +91,6 @@ json_t *cd_facts_addresses(void)
 
 /* ---- what a cloned disk has twice ----------------------------------------------------------- */
 
-json_t *cd_machine_initiator(const char *path)
-{
-	static const char key[] = "InitiatorName=";
-	CL_CLEANUP_FREE char *text = NULL;
-	int rc = cd_file_read(path, 65536, &text, NULL);
-
-	if (rc < 0)
-		return rc == -ENOENT ? json_string("") : json_null();
-	for (const char *line = text; *line; line += strcspn(line, "\n"), line += *line == '\n')
-		if (strncmp(line, key, sizeof(key) - 1) == 0)
-			return json_stringn(line + sizeof(key) - 1, strcspn(line + sizeof(key) - 1, " \t\r\n"));
-	return json_string("");
-}
-
 static json_t *machine_id(void)
 {
 	CL_CLEANUP_FREE char *text = NULL;
@@ -141,7 +128,7 @@ void cd_machine_read(const struct cd_facts *ask, json_t *facts)
 	json_object_set_new(facts, "watchdog", cd_watchdogs_read("/sys"));
 	json_object_set_new(facts, "address", json_string(ask->address));
 	json_object_set_new(facts, "addresses", cd_facts_addresses());
-	json_object_set_new(facts, "initiator", cd_machine_initiator("/etc/iscsi/initiatorname.iscsi"));
+	json_object_set_new(facts, "initiator", cd_iscsi_initiator("/etc/iscsi/initiatorname.iscsi"));
 	json_object_set_new(facts, "machine_id", machine_id());
 	if (uname(&host) < 0)
 		return;

@@ -8,13 +8,11 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "clusterd/system/exec.h"
 #include "clusterd/system/paths.h"
+#include "clusterd/system/unconfined.h"
 #include "common/cl_cleanup.h"
 #include "common/cl_log.h"
 #include "common/cl_types.h"
-
-#define START_MS 60000
 
 /* The status is there last, and whole: $1 is the command, $2 its file. */
 static const char script[] = "sh -c \"$1\"; echo $? > \"$2.new\"; mv \"$2.new\" \"$2\"";
@@ -44,53 +42,6 @@ static json_t *output_read(const char *path)
 	return json_string(text);
 }
 
-/* systemd takes a $ for a variable's, but for $$. */
-static char *dollars_double(const char *text)
-{
-	char *out = malloc(2 * strlen(text) + 1), *at = out;
-
-	if (!out)
-		abort();
-	do {
-		if (*text == '$')
-			*at++ = '$';
-		*at++ = *text;
-	} while (*text++);
-	return out;
-}
-
-/* Under systemd it is a unit of its own: what clusterd.service may not, an upgrade must. */
-static int start_unit(const char *command, const char *log, const char *status)
-{
-	CL_CLEANUP_FREE char *quoted_script = dollars_double(script), *quoted_command = dollars_double(command);
-	char output[CD_PATH_MAX + 32], errors[CD_PATH_MAX + 32], out[512];
-	const char *const argv[] = { "systemd-run", "--quiet", "--collect", "--description=Holdfast: an operator's command", "-p", output,
-				     "-p", errors, "/bin/sh", "-c", quoted_script, "sh", quoted_command, status, NULL };
-	CL_CLEANUP_CLOSE int fd = cd_exec_log(log);
-	int rc;
-
-	if (fd < 0)
-		return fd;
-	snprintf(output, sizeof(output), "StandardOutput=append:%s", log);
-	snprintf(errors, sizeof(errors), "StandardError=append:%s", log);
-	rc = cd_exec_run(argv, START_MS, out, sizeof(out));
-	if (rc != 0)
-		cl_warning("systemd-run: %.400s", rc < 0 ? strerror(-rc) : out);
-	return rc > 0 ? -EIO : rc;
-}
-
-static int start(const char *command, const char *log, const char *status)
-{
-	const char *const argv[] = { "/bin/sh", "-c", script, "sh", command, status, NULL };
-	CL_CLEANUP_CLOSE int fd = cd_exec_log(log);
-	pid_t pid;
-
-	if (cd_exec_has_units())
-		return start_unit(command, log, status);
-	return fd < 0 ? fd :
-			cd_exec_spawn(&(struct cd_exec){ .argv = argv, .log_fd = fd, .cgroup = "operator", .pass_fds = { -1, -1 } }, &pid);
-}
-
 json_t *cd_operator_run(const char *id, const char *command, bool may_run)
 {
 	char log[CD_PATH_MAX], status[CD_PATH_MAX], error[160];
@@ -107,7 +58,7 @@ json_t *cd_operator_run(const char *id, const char *command, bool may_run)
 		if (!may_run)
 			return refuse("commands run only on a node that is paused and has no VM and no volume");
 		cl_notice("running an operator's command on this node: %.400s", command);
-		rc = start(command, log, status);
+		rc = cd_unconfined_start((const char *[]){ "/bin/sh", "-c", script, "sh", command, status, NULL }, "an operator's command", log);
 		if (rc < 0) {
 			unlink(log);
 			snprintf(error, sizeof(error), "the command cannot be started: %s", strerror(-rc));

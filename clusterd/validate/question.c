@@ -8,6 +8,7 @@
 
 #include "clusterd/access/audit_log.h"
 #include "clusterd/access/sessions.h"
+#include "clusterd/connections/connections.h"
 #include "clusterd/core/tolerance/tolerance.h"
 #include "clusterd/daemon.h"
 #include "clusterd/host/host.h"
@@ -18,6 +19,7 @@
 #include "clusterd/validate/facts.h"
 #include "clusterd/validate/operator_run.h"
 #include "clusterd/validate/scratch.h"
+#include "clusterd/validate/support_report.h"
 #include "clusterd/vms/agent.h"
 #include "clusterd/vms/boot_keys.h"
 #include "clusterd/vms/firmware.h"
@@ -29,7 +31,7 @@
 #include "common/cl_cleanup.h"
 
 struct cd_question {
-	enum { ASKS_FACTS, ASKS_LUNS, ASKS_ENTER, ASKS_LEAVE, ASKS_SECRET, ASKS_ADDRESSES, ASKS_USAGE, ASKS_RUN, ASKS_AGENT, ASKS_MOVES, ASKS_AUDIT, ASKS_LOCKS, ASKS_KEYS, ASKS_NETWORK, ASKS_FIRMWARE, ASKS_NMI, ASKS_TOLERANCE, ASKS_SESSIONS, ASKS_SESSION_END, ASKS } what;
+	enum { ASKS_FACTS, ASKS_LUNS, ASKS_ENTER, ASKS_LEAVE, ASKS_SECRET, ASKS_ADDRESSES, ASKS_USAGE, ASKS_RUN, ASKS_AGENT, ASKS_MOVES, ASKS_AUDIT, ASKS_LOCKS, ASKS_KEYS, ASKS_NETWORK, ASKS_FIRMWARE, ASKS_NMI, ASKS_TOLERANCE, ASKS_SESSIONS, ASKS_SESSION_END, ASKS_STORAGE, ASKS_RESCAN, ASKS_REPORT, ASKS } what;
 	struct cd_facts facts;
 	struct cd_usage *usage;
 	struct cd_moves *moves;
@@ -41,7 +43,7 @@ struct cd_question {
 	bool may_run;
 	char vm[CL_NAME_MAX], action[16]; /* AGENT, KEYS */
 	char *data;
-	json_int_t time_ms;
+	json_int_t time_ms, offset;
 };
 
 static uint64_t key_of(const json_t *request, const char *name)
@@ -74,7 +76,8 @@ static bool is_empty(const struct cd *cd)
 struct cd_question *cd_question_new(const struct cd *cd, const json_t *request)
 {
 	static const char *const names[ASKS] = { "facts", "luns", "scratch-enter", "scratch-leave",
-						 "fence-secret", "addresses", "usage", "run", "vm-agent", "moves", "audit", "locks", "vm-keys", "network", "firmware", "vm-nmi", "vm-tolerance", "sessions", "session-end" };
+						 "fence-secret", "addresses", "usage", "run", "vm-agent", "moves", "audit", "locks", "vm-keys", "network", "firmware", "vm-nmi", "vm-tolerance", "sessions", "session-end",
+						 "storage", "lun-rescan", "support-report" };
 	struct cd_question *q;
 	unsigned what = 0;
 
@@ -102,6 +105,7 @@ struct cd_question *cd_question_new(const struct cd *cd, const json_t *request)
 	snprintf(q->vm, sizeof(q->vm), "%s", cl_name_valid(cd_field_text(request, "vm")) ? cd_field_text(request, "vm") : "");
 	snprintf(q->action, sizeof(q->action), "%s", cd_field_text(request, "action"));
 	q->time_ms = json_integer_value(json_object_get(request, "time_ms"));
+	q->offset = (json_int_t)cd_field_count(request, "offset");
 	return q;
 }
 
@@ -139,6 +143,12 @@ json_t *cd_question_answer(const struct cd_question *q)
 		return cd_sessions_end(q->node, q->data ? q->data : "", q->id);
 	if (q->what == ASKS_NETWORK)
 		return cd_network_describe(q->node);
+	if (q->what == ASKS_STORAGE)
+		return cd_connections_describe(q->node);
+	if (q->what == ASKS_RESCAN)
+		return cd_connections_rescan(q->node);
+	if (q->what == ASKS_REPORT)
+		return cd_support_report(q->id, strcmp(q->action, "cluster") == 0, q->offset);
 	if (q->what == ASKS_LOCKS)
 		return cd_csvd_locks(q->node);
 	if (q->what == ASKS_RUN)

@@ -9,8 +9,6 @@
 /* ---- machine.c: quick, from /proc and /sys ---- */
 /* {vendor, model, flags} of the first CPU of /proc/cpuinfo; what is not there is "". */
 json_t *cd_machine_cpu(const char *cpuinfo);
-/* The node's name at iSCSI targets: "" where there is no such file, null where it cannot be read. */
-json_t *cd_machine_initiator(const char *path);
 /* Adds host, cpu, kvm, clock, address and watchdog to facts. */
 void cd_machine_read(const struct cd_facts *ask, json_t *facts);
 

@@ -78,7 +78,7 @@ static json_t *type_schema(json_t *schemas, const char *type)
 				 type_schema(schemas, type + 2));
 	if (type[0] == '{')
 		return json_pack("{s:s s:o}", "type", "object", "additionalProperties",
-				 simple_type(type + 2));
+				 type_schema(schemas, type + 2));
 	if (type[0] != '~')
 		return simple_type(type);
 	/* OpenAPI 3.0 has no nullable reference. */

@@ -24,6 +24,12 @@ TYPE("NetworkWarning", "node:s text:s")
 TYPE("Uplink", "name:s state:up|down|active|standby|no-lacp-partner")
 TYPE("NetworkState", "node:s state:up|down|unreachable|unknown|no-uplink text:s uplinks:[]Uplink")
 TYPE("NetworkObject", "kind:" CORE_NETDEF_NOUNS " name:s settings:o nodes?:[]NetworkState")
+TYPE("Initiator", "type:iscsi|fc name:s")
+TYPE("Connection", "node:s state:up|degraded|down|connecting text:s sessions?:i luns?:{}i size?:i"
+     " free?:i")
+TYPE("StorageObject", "kind:iscsi|share name:s settings:o directory?:s nodes:[]Connection")
+TYPE("FoundLun", "id:s size:i former_size:~i")
+TYPE("Rescan", "node:s luns:[]FoundLun problems:[]s")
 TYPE("PlainBridge", "kind:s name:s settings:o nodes:[]NetworkState")
 TYPE("AffectedPort", "node:s port:s")
 TYPE("NetworkPort", "vm:s nic:i node:s network:s vlan:i tap:s connected:b sent_frames:i"
@@ -221,6 +227,9 @@ REPLY("network-set", "job?:i state?:s text?:s steps?:[]NetworkStep affected?:[]A
       " silent?:{}s")
 REPLY("network-list", "objects:[]NetworkObject ports:[]NetworkPort warnings:[]NetworkWarning"
       " bridges:[]PlainBridge settings:[]o silent:{}s")
+REPLY("storage-list", "objects:[]StorageObject initiators:{}[]Initiator settings:[]o silent:{}s")
+REPLY("lun-rescan", "nodes:[]Rescan silent:{}s")
+REPLY("support-report", "id:s complete:b size?:i data?:s")
 REPLY("replica-status", "fingerprint:s peers:[]Protection replicas:[]VmProtection fields:[]o")
 REPLY("replica-points", "points:[]RecoveryPoint")
 REPLY("backup-target-show", "points:[]RecoveryPoint series?:[]BackupSeries free_bytes?:i warning?:s")

@@ -10,8 +10,26 @@
  */
 #include <stdlib.h>
 
+#include "clusterd/core/network/storage.h"
 #include "clusterd/network/model.h"
 #include "clusterd/network/probe_frame.h"
+
+/* What becomes an argument of iscsiadm or mount is never an option, and parses to itself. */
+static void storage_parse(const char *text)
+{
+	char once[CORE_SOURCE_MAX], twice[CORE_SOURCE_MAX];
+
+	if (core_share_parse(text, once) &&
+	    (once[0] == '-' || !core_share_parse(once, twice) || strcmp(once, twice) != 0))
+		abort();
+	if (core_target_valid(text) && strpbrk(text, "/ "))
+		abort();
+	if (core_mount_options_valid(text) && strstr(text, ",pass"))
+		abort();
+	while (core_portal_next(&text, once) > 0)
+		if (once[0] == '-' || !core_portals_valid(once))
+			abort();
+}
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
 {
@@ -20,6 +38,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
 					"b", "deny in tcp from ", text, "ports", "hf0.0", "managed",
 					1, "guards", "all", "ip", text, "macs", text);
 
+	storage_parse(text);
 	if ((core_uplinks_valid(text) || core_addresses_valid(text) || core_functions_valid(text) ||
 	     core_trunk_valid(text) || core_prefixes_valid(text) || core_guards_valid(text) ||
 	     core_roles_valid(text) || core_macs_valid(text)) &&

@@ -18,6 +18,7 @@
  */
 #include "clusterd/access/audit_log.h"
 #include "clusterd/access/tokens.h"
+#include "clusterd/connections/connections.h"
 #include "clusterd/files/files.h"
 #include "clusterd/health/keeper.h"
 #include "clusterd/network/network.h"
@@ -388,6 +389,16 @@ struct cd_others *cd_others_new(const struct cd *d, core_nodes which, const char
 
 void cd_others_read(struct cd_others *others, unsigned timeout_ms, json_t *answers, json_t *silent)
 {
+}
+
+json_t *cd_connections_describe(const char *node)
+{
+	return json_pack("{s:{s:s s:{} s:{} s:[]}}", "storage", "node", node, "objects", "luns", "initiators");
+}
+
+json_t *cd_connections_rescan(const char *node)
+{
+	return json_pack("{s:{s:s s:[] s:[]}}", "lun-rescan", "node", node, "luns", "problems");
 }
 
 json_t *cd_network_describe(const char *node)

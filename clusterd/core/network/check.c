@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "clusterd/core/internal.h"
+#include "clusterd/core/network/storage.h"
 
 #define ACLS_MAX 512u /* of 12 KiB each in a snapshot */
 #define REFUSE(code, ...)                                                                          \
@@ -88,6 +89,7 @@ void core_netdef_unused_check(const struct core_state *st, const struct core_net
 		if (used)
 			REFUSE(IN_USE, "in use by VM ", vm->config.name);
 	}
+	core_storage_unused_check(st, def, ans);
 }
 
 static void users_check(const struct core_state *st, const struct core_netdef *def,
@@ -135,6 +137,9 @@ static const char *own_conflict(const struct core_netdef *def)
 		return def->isolation && def->trunk[0] ? "a trunk cannot be a private VLAN" : NULL;
 	case CORE_NETDEF_HOST:
 		return def->addresses[0] ? NULL : "--addresses is missing";
+	case CORE_NETDEF_ISCSI:
+	case CORE_NETDEF_SHARE:
+		return NULL; /* core_storage_check() */
 	default:
 		if (def->kind == CORE_NETDEF_PCI && !def->functions[0])
 			return "--devices is missing";
@@ -190,7 +195,7 @@ static void nodes_check(const struct core_state *st, const struct core_netdef *d
 	char item[CORE_WORD_MAX];
 
 	if (old && (!strcmp(text, old->devices) || !strcmp(text, old->functions) ||
-		    !strcmp(text, old->addresses)))
+		    !strcmp(text, old->addresses) || !strcmp(text, old->interfaces)))
 		return;
 	while (core_word_next(&text, ", ", item)) {
 		char *sign = strchr(item, '=');
@@ -264,6 +269,8 @@ void core_netdef_check(const struct core_state *st, const struct core_netdef *de
 		       "the limit is 2048 network objects, of which 512 can be ACLs");
 	users_check(st, def, ans);
 	rules_check(st, def, ans);
+	if (!ans->err && core_netdef_is_storage(def))
+		core_storage_check(st, def, ans);
 }
 
 void core_netdef_nodes_check(const struct core_state *st, const struct core_netdef *def,
@@ -271,4 +278,5 @@ void core_netdef_nodes_check(const struct core_state *st, const struct core_netd
 {
 	nodes_check(st, def, hardware_of(def), ans);
 	nodes_check(st, def, def->addresses, ans);
+	nodes_check(st, def, def->interfaces, ans);
 }

@@ -60,6 +60,30 @@ X(18, vfs, NUMBER, "vfs", "vfs", "N", "", "Virtual functions", \
 X(19, storage, CHOICE, "storage", "storage", "refuse|unfenced", "", "Storage adapters", \
   "unfenced admits storage adapters, whose disks fencing does not protect", \
   .bit = CORE_OF(PCI), .choices = "refuse|unfenced")
+
+/* From CORE_LEVEL_R5 on, as their kinds. */
+#define CORE_STORAGE_FIELDS(X) \
+X(20, portals, LINE, "portals", "portals", "1 to 32 times ADDRESS[:PORT], as a list", \
+  "", "Portals", \
+  "Every portal that the nodes use, as 10.0.1.5,10.0.2.5", \
+  .bit = CORE_OF(ISCSI), .valid = core_portals_valid, .required = true) \
+X(21, target, LINE, "target", "target", "iqn.NAME, eui.NAME or naa.NAME", "", "Target", \
+  "The target's name; by default all that the portals offer", \
+  .bit = CORE_OF(ISCSI), .valid = core_target_valid, .nullable = true) \
+X(22, interfaces, LINE, "interfaces", "interfaces", "NIC[+NIC][,NODE=NIC[+NIC]]...", "", \
+  "Interfaces", "For NICs in one subnet: each logs in to each portal", \
+  .bit = CORE_OF(ISCSI), .valid = core_uplinks_valid, .nullable = true) \
+X(23, source, LINE, "source", "source", "SERVER:/EXPORT or //SERVER/SHARE", "", \
+  "Source", "SERVER:/EXPORT for NFS, or //SERVER/SHARE for SMB", \
+  .bit = CORE_OF(SHARE), .valid = core_source_valid, .required = true) \
+X(24, user, LINE, "user", "user", "USER", "", "User", "The user for CHAP or SMB", \
+  .bit = CORE_OF(ISCSI) | CORE_OF(SHARE), .nullable = true) \
+X(25, mutual_user, LINE, "mutual_user", "mutual-user", "USER", "", "Mutual user", \
+  "The user that the target presents for mutual CHAP", .bit = CORE_OF(ISCSI), .nullable = true) \
+X(26, options, LINE, "options", "options", \
+  "mount options other than credentials, bg, suid and dev, as a list", "", \
+  "Mount options", "Further mount options, as vers=4.1,nconnect=4", \
+  .bit = CORE_OF(SHARE), .valid = core_mount_options_valid, .nullable = true)
 /* clang-format on */
 
 #endif

@@ -25,9 +25,11 @@ enum core_netdef_kind {
 	CORE_NETDEF_ACL,
 	CORE_NETDEF_HOST,
 	CORE_NETDEF_PCI,
+	CORE_NETDEF_ISCSI, /* this and the next: storage.h */
+	CORE_NETDEF_SHARE,
 	CORE_NETDEF_KINDS
 };
-#define CORE_NETDEF_NOUNS "switch|network|acl|host-network|pci-pool"
+#define CORE_NETDEF_NOUNS "switch|network|acl|host-network|pci-pool|iscsi|share"
 enum core_switch_type { CORE_SWITCH_EXTERNAL, CORE_SWITCH_INTERNAL, CORE_SWITCH_PRIVATE };
 enum core_isolation { CORE_PROMISCUOUS, CORE_ISOLATED, CORE_COMMUNITY };
 
@@ -40,6 +42,9 @@ struct core_netdef {
 	uint32_t vni, speed_mbit, reserve_mbit;
 	char parent[CL_NAME_MAX], bridge[16], roles[32], trunk[256];
 	char devices[1024], functions[2048], addresses[1536], rules[12288];
+	char portals[1024], target[224], interfaces[512], user[128], mutual_user[128];
+	char source[320], options[256];
+	uint64_t secrets_id; /* of the passwords (system/shared_secrets.h); no setting; 0: none */
 };
 
 /* In rising order of certainty that the node itself is at fault. */

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "clusterd/core/internal.h"
+#include "clusterd/core/network/storage.h"
 
 #define TURN_MS 120000u
 
@@ -86,7 +87,8 @@ void core_op_net_define(struct core_state *st, const struct core_command *cmd,
 		return;
 	st->netdef_tried = cmd->netdef;
 	st->netdef_tried.seq = st->applied_seq;
-	if (cmd->adopt) { /* an import: no VM depends on the new definition yet */
+	/* After an import, no VM depends on the new definition yet. */
+	if (cmd->adopt || core_netdef_is_storage(&cmd->netdef)) {
 		core_netdef_put(st, &st->netdef_tried);
 		return;
 	}

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "clusterd/core/internal.h"
+#include "clusterd/core/network/storage.h"
 #include "clusterd/core/vm/settings/tagged.h"
 
 #define ETHERNET_MTU 1500u
@@ -10,8 +11,9 @@
 
 const char *core_netdef_noun(uint8_t kind)
 {
-	static const char *const nouns[CORE_NETDEF_KINDS] = { "switch", "network", "acl",
-							      "host-network", "pci-pool" };
+	static const char *const nouns[CORE_NETDEF_KINDS] = { "switch",	      "network",  "acl",
+							      "host-network", "pci-pool", "iscsi",
+							      "share" };
 
 	return nouns[kind];
 }
@@ -70,6 +72,10 @@ void core_netdef_code(struct coder *c, struct core_netdef *def)
 	code_u64(c, &def->seq);
 	code_limit8(c, &def->kind, CORE_NETDEF_KINDS - 1);
 	core_tagged_code(c, CORE_SCOPE_NETDEF, def, 1u << def->kind);
+	if (core_netdef_is_storage(def))
+		code_u64(c, &def->secrets_id);
+	else if (c->r)
+		def->secrets_id = 0;
 }
 
 void core_networks_code(struct coder *c, struct core_state *st)

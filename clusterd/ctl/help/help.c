@@ -23,13 +23,14 @@ static const struct {
 /* The groups of the overview, by their first word. ctl_words-test.sh checks that none is missing.
  */
 static const struct {
-	const char *heading, *nouns[8];
+	const char *heading, *nouns[10];
 } topics[] = {
 	{ "Virtual machines and other workloads",
 	  { "vm", "import", "import-source", "resource", "task" } },
 	{ "Cluster", { "cluster", "node", "quorum", "witness", "fence", "config", "notify" } },
 	{ "Storage and networks",
-	  { "volume", "lun", "switch", "network", "host-network", "acl", "pci-pool" } },
+	  { "volume", "lun", "iscsi", "share", "switch", "network", "host-network", "acl",
+	    "pci-pool" } },
 	{ "Backup and replication",
 	  { "backup-job", "backup-target", "backup-file", "backup-export", "replica" } },
 	{ "Access", { "role", "token", "totp", "session", "certificate" } },

@@ -14,7 +14,7 @@
 #define FILE_BYTES 30000u
 #define PAGES_MAX  2000u
 
-static int file_add(const struct ctl *ctl, json_t *request, const char *key, const char *path)
+int ctl_secret_file_add(const struct ctl *ctl, json_t *request, const char *key, const char *path)
 {
 	const char *problem = NULL;
 	char *text = NULL;
@@ -29,12 +29,13 @@ static int file_add(const struct ctl *ctl, json_t *request, const char *key, con
 		problem = ctl_text_file_error(rc);
 	else if (!len)
 		problem = "the file is empty";
-	else if (!strcmp(key, "password") && memchr(text, '\n', len))
+	else if (strstr(key, "password") && memchr(text, '\n', len))
 		problem = "expected one line with the password";
 	else if (json_object_set_new(request, key, json_stringn(text, len)) < 0)
 		problem = "expected UTF-8 text";
 	cl_secret_free(text);
-	return problem ? ctl_error(ctl, CTL_USAGE, "EINVAL", "--%s-file %.300s: %s", key, path,
+	return problem ? ctl_error(ctl, CTL_USAGE, "EINVAL", "--%s-file %.300s: %s",
+				   strcmp(key, "mutual_password") ? key : "mutual-password", path,
 				   problem)
 		       : CTL_OK;
 }
@@ -53,9 +54,9 @@ int ctl_import_source_add(struct ctl *ctl)
 			    ctl->fingerprint ? ctl->fingerprint : "");
 	if (!request)
 		return ctl_usage_error(ctl, "an argument is not UTF-8 text");
-	rc = file_add(ctl, request, "password", ctl->password_file);
+	rc = ctl_secret_file_add(ctl, request, "password", ctl->password_file);
 	if (rc == CTL_OK && ctl->ca_file)
-		rc = file_add(ctl, request, "ca", ctl->ca_file);
+		rc = ctl_secret_file_add(ctl, request, "ca", ctl->ca_file);
 	return rc != CTL_OK ? rc : ctl_change(ctl, json_incref(request));
 }
 

@@ -27,5 +27,7 @@ json_t *import_link_call(json_t *request);
 const char *import_link_cause(void);
 /* Waits until vm-vsphere has logged out. */
 void import_link_end(void);
+/* Sets the request's member to the text of the file, such as a password. An exit code. */
+int ctl_secret_file_add(const struct ctl *ctl, json_t *request, const char *key, const char *path);
 
 #endif

@@ -26,7 +26,7 @@ static int setting_put(const struct ctl *ctl, json_t *settings, const struct cor
 		       : CTL_OK;
 }
 
-static int settings_read(const struct ctl *ctl, json_t *settings)
+int ctl_netdef_settings_read(const struct ctl *ctl, json_t *settings)
 {
 	CL_CLEANUP_FREE char *text = NULL;
 	size_t len;
@@ -72,7 +72,7 @@ static int plan_show(struct ctl *ctl, json_t *request)
 int ctl_network_change(struct ctl *ctl)
 {
 	json_auto_t *settings = json_object();
-	const int rc = ctl_name_arg(ctl, 0) ? settings_read(ctl, settings) : CTL_USAGE;
+	const int rc = ctl_name_arg(ctl, 0) ? ctl_netdef_settings_read(ctl, settings) : CTL_USAGE;
 	struct ctl_words words;
 
 	if (rc != CTL_OK)

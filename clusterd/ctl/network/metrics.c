@@ -48,3 +48,15 @@ void ctl_network_metrics_print(FILE *out, const json_t *reply)
 		out, "holdfast_nic_blocked_frames_total{vm=\"%s\",nic=\"%lld\"} %lld\n",
 		ctl_text(item, "vm"), ctl_number(item, "nic"), ctl_number(item, "blocked_frames"));
 }
+
+void ctl_storage_metrics_print(FILE *out, const json_t *reply)
+{
+	const json_t *item;
+
+	family(out, "storage_connected", "gauge",
+	       "Whether this node has all sessions of an iSCSI target, or has a share mounted.");
+	for (size_t i = 0; (item = json_array_get(json_object_get(reply, "objects"), i)); i++)
+		fprintf(out, "holdfast_storage_connected{kind=\"%s\",name=\"%s\"} %d\n",
+			ctl_text(item, "kind"), ctl_text(item, "name"),
+			ctl_is(here(item), "state", "up"));
+}

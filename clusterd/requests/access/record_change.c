@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Changes a record of core/access/record.h. Its secrets reach the disk before the log names them.
- */
+/* Changes an access record or a storage definition. Its secrets reach the disk before the log names
+ * them. */
 #include <errno.h>
 #include <stdio.h>
 
@@ -73,11 +73,12 @@ static void committed(struct cd *cd, void *arg, int err, const struct core_answe
 static void secrets_write(struct cd_job *job)
 {
 	struct change *c = (struct change *)job;
-	uint64_t id;
+	uint64_t *id = c->cmd->kind == CORE_CMD_ACCESS ? &c->cmd->access.secrets_id
+						       : &c->cmd->netdef.secrets_id;
 
-	cd_pki_random(&id, sizeof(id));
-	c->cmd->access.secrets_id = id % CD_TARGET_SECRETS_NEW | 1;
-	c->rc = cd_shared_secrets_write(c->cmd->access.secrets_id, c->secrets, c->error);
+	cd_pki_random(id, sizeof(*id));
+	*id = *id % CD_TARGET_SECRETS_NEW | 1;
+	c->rc = cd_shared_secrets_write(*id, c->secrets, c->error);
 }
 
 static void command_send(struct cd_job *job)

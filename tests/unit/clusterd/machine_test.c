@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* clusterd/validate/machine.c and echo.c: what is there is read, what is not there is not made up. */
+#include "clusterd/iscsi/records.h"
 #include "clusterd/validate/echo.h"
 #include "clusterd/validate/validate_int.h"
 #include "tests/unit/unit.h"
@@ -45,7 +46,7 @@ static void initiator(const char *text, const char *name)
 	CU_ASSERT_TRUE_FATAL(fd >= 0);
 	CU_ASSERT_EQUAL(cd_write_all(fd, text, strlen(text)), 0);
 	close(fd);
-	json = cd_machine_initiator(path);
+	json = cd_iscsi_initiator(path);
 	CU_ASSERT_STRING_EQUAL(json_string_value(json), name);
 	json_decref(json);
 	unlink(path);
@@ -53,11 +54,11 @@ static void initiator(const char *text, const char *name)
 
 static void test_initiator(void)
 {
-	json_t *json = cd_machine_initiator("/nowhere/initiatorname");
+	json_t *json = cd_iscsi_initiator("/nowhere/initiatorname");
 
 	CU_ASSERT_STRING_EQUAL(json_string_value(json), "");
 	json_decref(json);
-	json = cd_machine_initiator("/"); /* a folder: that says nothing */
+	json = cd_iscsi_initiator("/"); /* a folder: that says nothing */
 	CU_ASSERT_TRUE(json_is_null(json));
 	json_decref(json);
 	initiator("## comment\n#InitiatorName=iqn.old\nInitiatorName=iqn.1993-08.org.debian:01:abc  \n",

@@ -6,6 +6,7 @@
 
 #include "clusterd/core/explain/text.h"
 #include "clusterd/core/network/fields.h"
+#include "clusterd/core/network/storage.h"
 #include "clusterd/core/network/network.h"
 #include "clusterd/core/objects.h"
 #include "clusterd/core/protect/protect.h"
@@ -48,7 +49,8 @@ static const struct core_field nic_fields[] = { CORE_NIC_FIELDS(ROW, PART){ 0 } 
 #undef OBJECT
 #define OBJECT	    struct core_netdef
 #define NETDEF(...) ROW(__VA_ARGS__, .level = CORE_LEVEL_R3)
-static const struct core_field netdef_fields[] = { CORE_NETDEF_FIELDS(NETDEF){ 0 } };
+static const struct core_field netdef_fields[] = { CORE_NETDEF_FIELDS(NETDEF)
+							   CORE_STORAGE_FIELDS(NETDEF){ 0 } };
 #undef OBJECT
 #define OBJECT	    struct core_protect
 #define STATUS(...) PART(__VA_ARGS__, .level = CORE_LEVEL_R3)

@@ -10,6 +10,7 @@
 #include "clusterd/ctl/import/source.h"
 #include "clusterd/import/records.h"
 #include "clusterd/worker/outside.h"
+#include "clusterd/system/share_table.h"
 #include "common/cl_cleanup.h"
 #include "common/cl_time.h"
 
@@ -61,6 +62,8 @@ static int directory_list(struct ctl_batch *b, const char *source)
 	size_t i;
 	int rc;
 
+	if (cd_share_is_absent(source))
+		return ctl_error(b->ctl, CTL_FAILED, "ENOTCONN", "%.300s " CD_SHARE_ABSENT, source);
 	if (!realpath(source, b->directory) || stat(b->directory, &st) < 0)
 		return ctl_error(b->ctl, CTL_FAILED, "ENOENT", "%.300s: %s", source,
 				 strerror(errno));

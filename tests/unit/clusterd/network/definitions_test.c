@@ -93,11 +93,11 @@ static void snapshot(void)
 	cmd->vlan = CORE_ALL_VLANS;
 	cmd->level = CORE_NET_DOWN;
 	flow_apply(cmd);
-	before = cd_netdefs_json(&st);
+	before = cd_netdefs_json(&st, ~0u);
 	len = core_snapshot_encode(&st, bytes, sizeof(bytes));
 	core_state_init(&st);
 	CU_ASSERT_EQUAL(core_snapshot_decode(&st, bytes, (size_t)len), 0);
-	after = cd_netdefs_json(&st);
+	after = cd_netdefs_json(&st, ~0u);
 	CU_ASSERT(json_equal(before, after));
 	CU_ASSERT_EQUAL(core_net_health(&st, "ten", 0, 2), CORE_NET_DOWN);
 	for (unsigned at = 0; at <= 2; at += 2) {
