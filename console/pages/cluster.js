@@ -10,6 +10,7 @@ import { grid } from "/grid.js";
 import { change, confirm, submit } from "/plan.js";
 import { loaded, query, redraw } from "/query.js";
 import { isShutDown, siteActions } from "/site.js";
+import { reportButton } from "/support.js";
 import { tokens } from "/tokens.js";
 import { adminActions, badge, button, facts, heading, notice, table, tabs } from "/widgets.js";
 
@@ -87,7 +88,7 @@ const validation = () => [
       ["Node", (l) => l.node || "all", null, (l) => l.node], ["Found", (l) => l.seen], ["Expected", (l) => l.allowed], ["Remedy", (l) => l.todo, "why"]] }))
     : h("p", { class: "empty" }, "Validation checks the nodes, networks and storage without interrupting VMs.")];
 
-export const view = ({ status: s, name }) => [heading(title()), tabs("#/cluster", name, [
+export const view = ({ status: s, name }) => [heading(title(), mayChange() && reportButton(s)), tabs("#/cluster", name, [
   ["", "Settings", settings], ["witness", "Witness", witness], ["fencing", "Fence devices", fencing],
   ["notifications", "Notifications", notifications], ["validation", "Validation", validation], mayChange() && ["tokens", "API tokens", tokens],
   mayChange() && ["roles", "Roles", roles], mayChange() && ["sessions", "Sessions", sessions], ["certificate", "Certificate", certificate],

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 // Volumes, and the LUNs and paths that each node sees.
+import { connections, rescanButton } from "/connections.js";
 import { h } from "/dom.js";
 import { formDialog } from "/form.js";
 import { bytes } from "/format.js";
@@ -45,7 +46,8 @@ const luns = (reply) => [
   ], reply.luns, "No LUNs were reported.")];
 
 export const view = ({ status: s }) => [
-  heading(title(), button("Refresh", refresh), adminActions(addButton(""), shareButton())),
+  heading(title(), button("Refresh", refresh), adminActions(rescanButton(s), addButton(""), shareButton())),
   section("Volumes", "volumes", volumeTable(s)),
   section("LUNs and paths", "luns", loaded(query("luns", {}, s.volumes.length), luns)),
+  connections(s),
 ];

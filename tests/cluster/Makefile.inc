@@ -80,6 +80,7 @@ cluster-reboots: cluster-package
 cluster-pacemaker: cluster-package
 	$(srcdir)/tests/cluster/pacemaker.py packed/holdfast_*.deb
 cluster-console: cluster-programs cluster-services console/holdfast-console console/login-check console/openapi.json
+	cp $(srcdir)/conf/support-report tests/cluster/libexec/
 	$(srcdir)/tests/cluster/console.py
 cluster: cluster-programs
 	$(srcdir)/tests/cluster/cluster.py --seeds $(CLUSTER_SEEDS) --first $(CLUSTER_FIRST)

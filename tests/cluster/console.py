@@ -21,7 +21,7 @@ import schedule  # noqa: E402
 import world as worlds  # noqa: E402
 from console_setup import BROWSER, LISTENS, NOVNC, USERS, library, share, spki  # noqa: E402
 
-PARTS = ["wrong_password", "log_in", "create", "settings", "devices", "several", "cluster", "resources", "networks", "install", "display", "records", "power", "charts",
+PARTS = ["wrong_password", "log_in", "create", "settings", "devices", "several", "cluster", "resources", "networks", "connections", "install", "display", "records", "power", "charts",
          "many", "look", "keyboard", "serial", "migrate", "drain", "site", "cut", "viewer", "stale"]
 
 # The serial line that a vmm would offer: says hello, and what it is told.

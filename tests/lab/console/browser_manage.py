@@ -3,7 +3,10 @@
 
 Each part changes something through the pages and reads the result back from the API.
 """
+import glob
 import os
+import tarfile
+import tempfile
 
 
 def vm(p, name):
@@ -188,6 +191,34 @@ def networks(p):
     p.until("both are deleted", lambda: not p.api("network-list")["objects"])
 
 
+def connections(p):
+    """No server answers here; t-connections has real ones."""
+    p.go("storage")
+    fill(p, "Add share…", "Add", name="nas", source="nas")
+    p.says("allowed SERVER:/EXPORT or //SERVER/SHARE")
+    for name, value in ("source", "//192.0.2.9/<b>x"), ("user", "backup"), ("password", "secret"):
+        p.write(name, value)
+    p.shots("share-dialog")
+    p.press("Add", "dialog")
+    p.says("Source: //192.0.2.9/<b>x")
+    p.says("not mounted")
+    fill(p, "Edit…", "Save", "[data-key=share]", options="ro")
+    p.says("Mount options: ro")
+    p.shots("connections")
+    closed(p)
+    fill(p, "Remove…", "Remove", "[data-key=share]")
+    p.until("the share is removed", lambda: not p.api("storage-list")["objects"])
+    fill(p, "Rescan LUNs", "Close")
+    p.go("cluster")
+    with tempfile.TemporaryDirectory() as directory:
+        p.d.execute_cdp_cmd("Browser.setDownloadBehavior",
+                            {"behavior": "allow", "downloadPath": directory})
+        p.press("Download support report")
+        found = p.until("the report is saved", lambda: glob.glob(f"{directory}/*.tar.gz"))
+        with tarfile.open(found[0]) as archive:
+            assert any(name.endswith("/kernel.txt") for name in archive.getnames())
+
+
 def install(p):
     """Uploads an ISO in several parts and creates a VM from it."""
     iso, size = os.path.join(p.data.name, "setup+1.iso"), 9 << 20
@@ -318,5 +349,5 @@ def many(p):
     p.d.refresh()
 
 
-PARTS = [settings, devices, several, cluster, resources, networks, install, display, records, power,
-         site, charts, many]
+PARTS = [settings, devices, several, cluster, resources, networks, connections, install, display,
+         records, power, site, charts, many]

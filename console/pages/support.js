@@ -1,0 +1,30 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+// Downloads the support report of the whole cluster.
+import { ask } from "/api.js";
+import { button, notice } from "/widgets.js";
+
+const POLL_MS = 2000, KEPT_MS = 60000;
+let running = false;
+
+async function download(cluster) {
+  const parts = [];
+  let reply = await ask("support-report"), offset = 0;
+
+  notice("The nodes are collecting the report. This can take a few minutes.");
+  while (!reply.complete) {
+    if (!reply.data) await new Promise((resolve) => setTimeout(resolve, POLL_MS));
+    reply = await ask("support-report", { id: reply.id, offset });
+    parts.push(Uint8Array.from(reply.data?.match(/../g) ?? [], (pair) => parseInt(pair, 16)));
+    offset += parts.at(-1).length;
+  }
+  const href = URL.createObjectURL(new Blob(parts, { type: "application/gzip" }));
+  Object.assign(document.createElement("a"), { href, download: `holdfast-${cluster}.tar.gz` }).click();
+  setTimeout(() => URL.revokeObjectURL(href), KEPT_MS);
+}
+
+export const reportButton = (s) => button("Download support report", async () => {
+  if (running) return;
+  running = true;
+  await download(s.cluster).catch((e) => notice(`Support report: ${e.message}`, "bad"));
+  running = false;
+});
