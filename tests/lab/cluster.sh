@@ -155,6 +155,8 @@ units_install() {  # units_install NODE...: the staged files on nodes with syste
 	done
 }
 
+guide_commands() { sed -n "/^## $2\$/,/^## /s/^    //p" "$LAB_DIR/../../docs/guide/$1"; }  # guide_commands PAGE HEADING
+
 all_up() {  # all_up N, as seen from $2
 	ctl "$2" node list --json 2> /dev/null | jq -e --argjson n "$1" '[.nodes[] | select(.state == "up")] | length == $n' > /dev/null
 }

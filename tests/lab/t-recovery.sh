@@ -48,7 +48,7 @@ runbook() {  # runbook HEADING
 		[[ $line != *'volume add'* ]] || wait_for 120 "n2 is up" all_up 1 n2
 		on "${line%%#*}" sh -c "${line#*# }"
 		is "$status" $? "$line"
-	done 3< <(sed -n "/^## $1\$/,/^## /s/^    //p" "$LAB_DIR/../../docs/guide/disaster-recovery.md")
+	done 3< <(guide_commands disaster-recovery.md "$1")
 	[ $count -gt 0 ] || fail "the guide has no commands under '$1'"
 }
 
