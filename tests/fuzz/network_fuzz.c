@@ -5,6 +5,7 @@
  *
  * fuzz-sources: clusterd/core/network/syntax.c clusterd/core/explain/text.c
  * fuzz-sources: clusterd/network/rules.c clusterd/network/probe_frame.c clusterd/system/field.c
+ * fuzz-sources: clusterd/core/network/storage_syntax.c
  * fuzz-sources: common/cl_text.c common/cl_types.c common/cl_units.c
  * fuzz-flags: -ljansson
  */
