@@ -293,6 +293,43 @@ static void definition_keep(struct work *w, const json_t *definition)
 		record_keep(w, json_object_iter_key(at), &chap);
 }
 
+static bool session_has(const struct work *w, const struct cd_iscsi_login *record, const char *lun)
+{
+	json_auto_t *luns = record->state == CD_ISCSI_NO_SESSION
+				    ? NULL
+				    : cd_scsi_luns(w->pass->root, record->session);
+
+	return json_object_get(luns, lun);
+}
+
+/* Whether a record that stays brings the LUN back after a boot. */
+static bool is_served(const struct work *w, const char *lun)
+{
+	char key[KEY_BYTES];
+
+	for (const struct cd_iscsi_login *r = w->records; r < w->records + w->n_records; r++) {
+		key_of(r->target, r->portal, r->interface, key);
+		if (r->automatic &&
+		    (json_object_get(w->wanted, key) ||
+		     !json_object_get(json_object_get(w->known, key), "own")) &&
+		    session_has(w, r, lun))
+			return true;
+	}
+	return false;
+}
+
+/* A mistyped `iscsi set` must not cost the node a volume at its next boot. */
+static bool is_last_path(const struct work *w, const struct cd_iscsi_login *record)
+{
+	for (size_t i = 0; i < json_array_size(w->pass->luns); i++) {
+		const char *lun = json_string_value(json_array_get(w->pass->luns, i));
+
+		if (session_has(w, record, lun) && !is_served(w, lun))
+			return true;
+	}
+	return false;
+}
+
 /*
  * True: the entry can be forgotten.  A session that is in use is never ended: it lasts until the
  * node's next boot.  Its record keeps no secret, which iscsid has in memory for a reconnection.
@@ -304,7 +341,7 @@ static bool record_retire(const struct work *w, const char *key, const json_t *e
 
 	if (!record || !json_object_get(entry, "own"))
 		return true;
-	if (cd_iscsi_record_configure(record, NULL) < 0)
+	if (is_last_path(w, record) || cd_iscsi_record_configure(record, NULL) < 0)
 		return false;
 	if (may_be_used(w, record) || (record->state != CD_ISCSI_NO_SESSION &&
 				       node_command(w, entry, portal, "--logout") != 0))

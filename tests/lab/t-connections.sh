@@ -127,6 +127,7 @@ ctl n1 node pause n2 --drain || fail drain
 on n2 sync
 lab power-off n2 && lab power-on n2 || fail "the reboot"
 wait_for 300 "n2 has its session again" state_is iscsi san "up up"
+is 1 "$(on n2 iscsiadm -m session | grep -c $ARRAY)" "the former sessions have not returned"
 mentions "holdfast-eth2" "$(on n2 iscsiadm -m session -P 1)"
 wait_for 120 "n2 reports the share" eval 'node_field n2 warning | grep "share nas: not mounted"'
 on n2 test -e $NAS/SHARE-NOT-MOUNTED || fail "the directory looks empty"

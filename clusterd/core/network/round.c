@@ -111,7 +111,8 @@ void core_op_net_delete(struct core_state *st, const struct core_command *cmd,
 	if (ans->err)
 		return;
 	core_text_join(ans->text, sizeof(ans->text), core_netdef_noun(def->kind), " ", def->name,
-		       " deleted", NULL);
+		       core_netdef_is_storage(def) ? " removed; its data was kept" : " deleted",
+		       NULL);
 	core_netdef_remove(st, def);
 }
 

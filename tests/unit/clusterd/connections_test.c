@@ -144,14 +144,18 @@ static void records(void)
 	tree_do("s=sys/class/iscsi_session/session1 c=sys/class/iscsi_connection/connection1:0; "
 		"put $s/targetname iqn.a; put $s/state LOGGED_IN; "
 		"put $s/ifacename default; put $c/persistent_address p; put $c/persistent_port "
-		"3260; put $s/device/target2/2/block/sdb/device/wwid naa.6A; put dev/sdb");
+		"3260; put $s/device/target2/2/block/sdb/device/wwid naa.6a; put dev/sdb");
 	tree_do("put ./offered 'p:3260,1 iqn.hand'");
 	pass_expect("p", "naa.6a", true, "is `manual`",
 		    "grep -q automatic " NODES "/iqn.a/p/default");
 	pass_expect(NULL, NULL, false, "",
 		    "test ! -s calls; grep -q automatic " NODES "/iqn.a/p/default");
 	pass_expect(NULL, "naa.6a", false, "",
-		    "test ! -s calls; grep -q manual " NODES "/iqn.a/p/default");
+		    "test ! -s calls; grep -q automatic " NODES "/iqn.a/p/default");
+	tree_do("mv dev/sdb dev/held"); /* as a disk that cannot be opened exclusively */
+	pass_expect(NULL, "naa.6b", false, "",
+		    "test ! -s calls; grep -q manual " NODES
+		    "/iqn.a/p/default; mv dev/held dev/sdb");
 	pass_expect(NULL, "naa.6b", false, "",
 		    "grep -q logout calls; rmdir " NODES
 		    "/iqn.a; diff -r var before; ! grep iqn state/*");
