@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-libclusterd_io_a_SOURCES += %D%/connections.h %D%/keeper.c %D%/passes.h %D%/scsi.c %D%/shares.c %D%/targets.c \
+libclusterd_io_a_SOURCES += %D%/connections.h %D%/discovery.c %D%/discovery.h \
+	%D%/lanes.c %D%/passwords.c %D%/passes.h %D%/scsi.c %D%/shares.c %D%/targets.c \
 	clusterd/requests/request_connections.c clusterd/requests/request_connections.h \
 	clusterd/system/share_table.c clusterd/system/share_table.h clusterd/system/unconfined.c clusterd/system/unconfined.h \
 	clusterd/validate/support_report.c clusterd/validate/support_report.h

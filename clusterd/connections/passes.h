@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* What keeper.c calls.  All of it blocks.  root: as in iscsi/records.h. */
+/* What lanes.c calls.  All of it blocks.  root: as in iscsi/records.h. */
 #ifndef CD_CONNECTIONS_PASSES_H
 #define CD_CONNECTIONS_PASSES_H
 

@@ -10,6 +10,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "clusterd/connections/discovery.h"
 #include "clusterd/connections/passes.h"
 #include "clusterd/core/network/storage.h"
 #include "clusterd/iscsi/logins.h"
@@ -131,31 +132,21 @@ static void want(const struct work *w, const char *target, const char *portal,
 }
 
 /*
- * Reads lines "ADDRESS:PORT,TAG TARGET".  Some arrays have a target for each port, so only those
- * at this portal count, unless `any`: behind NAT or a host name, no line has the portal.
+ * Some arrays have a target for each port, so only those at this portal count, unless `any`:
+ * behind NAT or a host name, no line of the discovery has the portal.
  */
 static unsigned advertised_want(const struct work *w, const char *portal, const char *interface,
 				bool any)
 {
-	char line[CORE_WORD_MAX + KEY_BYTES];
+	const char *lines = w->output;
+	struct cd_advertised found;
 	unsigned count = 0;
 
-	for (const char *at = w->output; *at; at += strcspn(at, "\n"), at += *at == '\n') {
-		char *comma, *target;
-		long tag;
-
-		(void)snprintf(line, sizeof(line), "%.*s", (int)strcspn(at, "\n"), at);
-		comma = strchr(line, ',');
-		if (!comma)
-			continue;
-		*comma = '\0';
-		tag = strtol(comma + 1, &target, 10);
-		if (*target++ != ' ' || !core_target_valid(target) ||
-		    !(any || !strcasecmp(line, portal)))
-			continue;
-		want(w, target, portal, interface, tag & 0xffff);
-		count++;
-	}
+	while (cd_advertised_next(&lines, &found))
+		if (any || !strcasecmp(found.portal, portal)) {
+			want(w, found.target, portal, interface, found.tag);
+			count++;
+		}
 	return count;
 }
 

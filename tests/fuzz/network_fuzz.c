@@ -5,12 +5,13 @@
  *
  * fuzz-sources: clusterd/core/network/syntax.c clusterd/core/explain/text.c
  * fuzz-sources: clusterd/network/rules.c clusterd/network/probe_frame.c clusterd/system/field.c
- * fuzz-sources: clusterd/core/network/storage_syntax.c
+ * fuzz-sources: clusterd/core/network/storage_syntax.c clusterd/connections/discovery.c
  * fuzz-sources: common/cl_text.c common/cl_types.c common/cl_units.c
  * fuzz-flags: -ljansson
  */
 #include <stdlib.h>
 
+#include "clusterd/connections/discovery.h"
 #include "clusterd/core/network/storage.h"
 #include "clusterd/network/model.h"
 #include "clusterd/network/probe_frame.h"
@@ -19,7 +20,11 @@
 static void storage_parse(const char *text)
 {
 	char once[CORE_SOURCE_MAX], twice[CORE_SOURCE_MAX];
+	struct cd_advertised found;
 
+	for (const char *lines = text; cd_advertised_next(&lines, &found);)
+		if (found.target[0] == '-' || strpbrk(found.target, "/ \n"))
+			abort();
 	if (core_share_parse(text, once) &&
 	    (once[0] == '-' || !core_share_parse(once, twice) || strcmp(once, twice) != 0))
 		abort();

@@ -48,21 +48,6 @@ static struct lane lanes[] = {
 static struct lane *const targets = &lanes[0], *const shares = &lanes[1];
 static pthread_mutex_t results_lock = PTHREAD_MUTEX_INITIALIZER;
 
-json_t *cd_connection_secrets(const json_t *definition, json_t **ret_problem)
-{
-	const uint64_t id = cd_field_count(definition, "secrets_id");
-	json_t *secrets;
-
-	if (!cd_field_text(definition, "user")[0])
-		return json_object();
-	secrets = id ? cd_secrets_join(cd_shared_secrets_read(id)) : NULL;
-	if (!secrets)
-		*ret_problem =
-			json_string(id ? CD_SECRETS_AWAITED
-				       : "no password is stored; set one with --password-file");
-	return secrets;
-}
-
 /* pass_lock held. */
 static void pass_run(struct lane *lane, bool discovers)
 {
