@@ -245,6 +245,22 @@ void fencing_off(const struct fencing_way *way, const struct fencing_device *dev
 	fencing_levels_off(&hands, devices, n, node, ret);
 }
 
+void fencing_on(const struct fencing_way *way, const struct fencing_device *devices, unsigned n,
+		const char *node, struct fencing_result *ret)
+{
+	*ret = (struct fencing_result){ .outcome = CL_DONE };
+	for (const struct fencing_device *device = devices; device < devices + n; device++) {
+		const struct fencing_plug *plug = fencing_device_plug(device, node);
+		struct fencing_result result;
+
+		if (!plug)
+			continue;
+		device_ask(way, "on", device, plug, &result);
+		if (ret->outcome == CL_DONE)
+			*ret = result;
+	}
+}
+
 int fencing_describe(const struct fencing_way *way, const char *agent, char **ret_json,
 		     char error[FENCING_LINE_MAX])
 {

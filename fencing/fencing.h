@@ -101,6 +101,10 @@ bool fencing_name_is_secret(const char *name);
 void fencing_off(const struct fencing_way *way, const struct fencing_device *devices, unsigned n,
 		 const char *node, struct fencing_result *ret);
 
+/* Switches each device of the node on.  DONE: all report power. */
+void fencing_on(const struct fencing_way *way, const struct fencing_device *devices, unsigned n,
+		const char *node, struct fencing_result *ret);
+
 /* Asks the device for the node's power: DONE if it answered, with ret->power. */
 void fencing_test(const struct fencing_way *way, const struct fencing_device *device,
 		  const char *node, struct fencing_result *ret);

@@ -54,6 +54,8 @@ enum fencing_power agent_power(const struct agent *agent, const struct agent_ans
 			       char line[FENCING_LINE_MAX]);
 
 void agent_test(const struct agent *agent, agent_run_fn run, struct fencing_result *ret);
+/* on, then status.  DONE: the machine has power. */
+void agent_on(const struct agent *agent, agent_run_fn run, struct fencing_result *ret);
 /* off, then status until it says off or the time is over. */
 void agent_off(const struct agent *agent, agent_run_fn run, struct fencing_result *ret);
 

@@ -3,7 +3,7 @@
  * fence-agent: one question to one fence agent, for clusterd and for a person who tries a device.
  *
  *	fence-agent list | metadata AGENT
- *	fence-agent check | test | off	< REQUEST
+ *	fence-agent check | test | off | on	< REQUEST
  *
  * REQUEST is {"agent", "timeout_ms", "plug", "parameters": {NAME: VALUE}, "secrets": {NAME:
  *VALUE}}.  On standard input, for others may read a command line.  The answer is one line of JSON.
@@ -135,6 +135,8 @@ static int ask(const char *verb)
 		plug_add(&agent, plug);
 		if (strcmp(verb, "off") == 0)
 			agent_off(&agent, agent_run, &result);
+		else if (strcmp(verb, "on") == 0)
+			agent_on(&agent, agent_run, &result);
 		else
 			agent_test(&agent, agent_run, &result);
 	}
@@ -215,8 +217,9 @@ int main(int argc, char **argv)
 	if (argc == 3 && strcmp(verb, "metadata") == 0)
 		return metadata_tell(argv[2]);
 	if (argc == 2 &&
-	    (strcmp(verb, "check") == 0 || strcmp(verb, "test") == 0 || strcmp(verb, "off") == 0))
+	    (strcmp(verb, "check") == 0 || strcmp(verb, "test") == 0 || strcmp(verb, "off") == 0 ||
+	     strcmp(verb, "on") == 0))
 		return ask(verb);
-	fprintf(stderr, "usage: fence-agent list | metadata AGENT | check|test|off < REQUEST\n");
+	fprintf(stderr, "usage: fence-agent list | metadata AGENT | check|test|off|on < REQUEST\n");
 	return EXIT_USAGE;
 }

@@ -21,6 +21,19 @@ void agent_test(const struct agent *agent, agent_run_fn run, struct fencing_resu
 	ret->outcome = ret->power == FENCING_POWER_UNKNOWN ? CL_UNKNOWN : CL_DONE;
 }
 
+void agent_on(const struct agent *agent, agent_run_fn run, struct fencing_result *ret)
+{
+	struct agent_answer on;
+
+	run(agent, "on", agent->timeout_ms, &on);
+	agent_test(agent, run, ret);
+	if (ret->power != FENCING_POWER_OFF)
+		return;
+	ret->outcome = CL_FAILED;
+	agent_say(ret->evidence, "; on ");
+	agent_say_words(ret->evidence, agent, &on);
+}
+
 void agent_off(const struct agent *agent, agent_run_fn run, struct fencing_result *ret)
 {
 	struct agent_answer off, answer;

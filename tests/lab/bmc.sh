@@ -10,7 +10,8 @@ bmc_need() {
 bmc_address() { echo "${BMC_ADDRESS:-10.77.0.$((100 + ${1#n}))}"; }
 
 bmc_start() {  # bmc_start NODE FOLDER: user fencer, password s3cret; ends with the lab, or by bmc_stop
-	local node=$1 dir=$2/bmc-$1 ip
+	local node=$1 dir=$2/bmc-$1 ip run
+	run_dir run
 	ip=$(bmc_address "$node")
 	mkdir -p "$dir/state"
 	# QEMU is known by its -name; the shell's own line has it, too, but does not begin with it
@@ -19,7 +20,7 @@ bmc_start() {  # bmc_start NODE FOLDER: user fencer, password s3cret; ends with 
 export LAB_NAME=${LAB_NAME:-holdfast} LAB_CACHE=${LAB_CACHE:-}
 [ -n "\$LAB_CACHE" ] || unset LAB_CACHE
 case "\$*" in
-*"get power") pgrep -f '^[^ ]*qemu[^ ]* -name holdfast-lab/${LAB_NAME:-holdfast}/$node ' > /dev/null && echo power:1 || echo power:0 ;;
+*"get power") { [ -e $run/$node/enter ] || pgrep -f '^[^ ]*qemu[^ ]* -name holdfast-lab/${LAB_NAME:-holdfast}/$node ' > /dev/null; } && echo power:1 || echo power:0 ;;
 *"set power 0") $LAB power-off $node >> $dir/log 2>&1 ;;
 *"set power 1") $LAB power-on $node --no-wait >> $dir/log 2>&1 ;;
 esac
