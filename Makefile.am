@@ -36,6 +36,7 @@ include vmm/Makefile.inc
 include clusterd/Makefile.inc
 include protect/Makefile.inc
 include protect/once/Makefile.inc
+include drill/Makefile.inc
 include resources/Makefile.inc
 include console/Makefile.inc
 include conf/Makefile.inc

@@ -81,7 +81,7 @@ libclusterd_io_a_SOURCES = %D%/daemon.h \
 libclusterd_io_a_CFLAGS = $(AM_CFLAGS) $(QB_CFLAGS) $(COROSYNC_CFLAGS) $(SQLITE_CFLAGS) \
 	$(JANSSON_CFLAGS) $(GNUTLS_CFLAGS) $(SANLOCK_CFLAGS)
 
-CLUSTERD_LIBS = libclusterd_io.a $(CLUSTERD_CORE_LIBS) $(QUORUM_LIBS) $(FENCING_LIBS) libservices.a $(CSVLUN_LIBS) $(SCSI3PR_LIBS) \
+CLUSTERD_LIBS = libclusterd_io.a libstamps_io.a libstamps.a $(CLUSTERD_CORE_LIBS) $(QUORUM_LIBS) $(FENCING_LIBS) libservices.a $(CSVLUN_LIBS) $(SCSI3PR_LIBS) \
 	$(COMMON_LIBS) $(QB_LIBS) $(COROSYNC_LIBS) $(SQLITE_LIBS) $(SANLOCK_LIBS) -lpthread
 
 clusterd_clusterd_SOURCES = %D%/main.c
@@ -127,4 +127,4 @@ clusterd_ctl_clusterctl_SOURCES = \
 	%D%/ctl/transfer.h %D%/ctl/transfer_line.c %D%/ctl/transfer_receive.c %D%/ctl/transfer_send.c \
 	%D%/ctl/ovf.h %D%/ctl/ovf.c %D%/ctl/convert.c %D%/ctl/vm_export.c %D%/ctl/vm_seed.c
 clusterd_ctl_clusterctl_CFLAGS = $(AM_CFLAGS) $(QB_CFLAGS) $(JANSSON_CFLAGS)
-clusterd_ctl_clusterctl_LDADD = libversion.a libctl_import.a libclusterctl.a libclusterd_io.a libclusterd_core.a $(COMMON_LIBS) $(QB_LIBS) $(SECCOMP_LIBS)
+clusterd_ctl_clusterctl_LDADD = libversion.a libctl_import.a libclusterctl.a libclusterd_io.a libclusterd_core.a libstamps_io.a libstamps.a $(COMMON_LIBS) $(QB_LIBS) $(SECCOMP_LIBS)

@@ -15,3 +15,4 @@ include clusterd/failover/Makefile.inc
 include clusterd/health/Makefile.inc
 include clusterd/connections/Makefile.inc
 include clusterd/cpu/Makefile.inc
+include clusterd/drill/Makefile.inc

@@ -25,6 +25,7 @@
 #include "clusterd/connections/connections.h"
 #include "clusterd/cpu/keeper.h"
 #include "clusterd/daemon.h"
+#include "clusterd/drill/drill.h"
 #include "clusterd/effects/effects.h"
 #include "clusterd/effects/leftovers.h"
 #include "clusterd/failover/keeper.h"
@@ -258,6 +259,7 @@ static void on_timer(void *arg)
 		cd_disk_sizes_keep(cd);
 		cd_workers_keep(cd);
 		cd_protect_keep(cd);
+		cd_drill_keep(cd);
 		cd_notices_keep(cd);
 		cd_certificate_keep(cd);
 		cd_balance_keep(cd);

@@ -118,6 +118,8 @@ tests_sim_protect_simulator_SOURCES += tests/sim/protect/chunks.c
 tests_sim_protect_simulator_SOURCES += tests/sim/protect/exports.c clusterd/core/protect/export.c
 tests_sim_protect_simulator_SOURCES += tests/sim/protect/recurring.c clusterd/core/protect/runs.c
 tests_sim_protect_simulator_SOURCES += clusterd/core/protect/run_start.c clusterd/core/protect/test_vms.c
+tests_sim_protect_simulator_SOURCES += tests/sim/protect/drill.c clusterd/core/drill/drill_actions.c \
+	clusterd/core/drill/drill_guard.c clusterd/core/drill/drill_record.c clusterd/core/vm/vm.c clusterd/core/vm/vm_verbs.c
 tests_sim_protect_simulator_CPPFLAGS = $(AM_CPPFLAGS) -DHF_MUTANTS
 tests_sim_protect_simulator_LDADD = $(CLUSTERD_CORE_LIBS) $(JANSSON_LIBS) $(XXHASH_LIBS)
 

@@ -59,5 +59,6 @@ CLUSTERD_CORE_LIBS = libclusterd_core.a libclusterd_log.a libcommon.a
 include clusterd/core/network/Makefile.inc
 include clusterd/core/protect/Makefile.inc
 include clusterd/core/access/Makefile.inc
+include clusterd/core/drill/Makefile.inc
 include clusterd/core/token/Makefile.inc
 include clusterd/core/tolerance/Makefile.inc

@@ -272,6 +272,7 @@ void core_apply(struct core_state *st, uint64_t seq, const void *data, size_t le
 	case CORE_CMD_NOTIFIED:
 		core_notified(st, cmd);
 		break;
+	case CORE_CMD_DRILL:
 	case CORE_CMD_NODE_HEALTH:
 	case CORE_CMD_NET_REPORT:
 	case CORE_CMD_DISK_RESERVE:
@@ -291,9 +292,11 @@ void core_apply(struct core_state *st, uint64_t seq, const void *data, size_t le
 			core_edit_note(st, cmd);
 		break;
 	}
+	core_drill_reconcile(st, cmd); /* first, so that VMs which wait for a drill start at its end */
 	reconcile(st);
 	core_fast_reconcile(st);
 	core_tasks_reconcile(st, cmd);
+	core_drill_reconcile(st, cmd);
 	if (st->vm_count >= IDLE_FROM_VMS)
 		core_idle_update(st);
 	pace = core_timer_ms(st);

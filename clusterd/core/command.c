@@ -603,6 +603,9 @@ static void code_command(struct coder *c, struct core_command *cmd)
 		code_bool(c, &cmd->adopt);
 		core_netdef_code(c, &cmd->netdef);
 		break;
+	case CORE_CMD_DRILL:
+		core_drill_command_code(c, cmd);
+		break;
 	case CORE_CMD_NODE_HEALTH:
 		code_node(c, &cmd->node, false);
 		code_u32(c, &cmd->memory_mib);

@@ -102,3 +102,4 @@ CORE_VERB(MERGE_PROGRESS, "vm-merge-progress", CORE_HAS_NAME, .vm = core_op_merg
 CORE_VERB(DISK_SIZE, "vm-disk-size", CORE_HAS_NAME, .vm = core_op_disk_size)
 CORE_VERB(STANDBY_LOST, "vm-standby-lost", CORE_HAS_NAME | CORE_HAS_TEXT | CORE_HAS_FORCE, .vm = core_op_standby_lost)
 CORE_VERB(NODE_HEALTH, "node-health", CORE_HAS_NAME | CORE_HAS_TEXT, .run = core_op_node_health)
+CORE_VERB(DRILL, "drill", CORE_HAS_NAME | CORE_HAS_TEXT | CORE_HAS_FORCE, .run = core_op_drill)

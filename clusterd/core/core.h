@@ -26,6 +26,7 @@
 #include "clusterd/core/capacity/lookup.h"
 #include "clusterd/core/capacity/maxima.h"
 #include "clusterd/core/capacity/pools.h"
+#include "clusterd/core/drill/drill.h"
 #include "clusterd/core/edits.h"
 #include "clusterd/core/network/network.h"
 #include "clusterd/core/node/device.h"
@@ -258,6 +259,7 @@ struct core_state {
 	struct core_edits edits;
 	struct core_balance balance;
 	struct core_networks networks;
+	struct core_drill drill;
 	uint16_t volume_count; /* high-water marks of the arrays below */
 	uint16_t vm_count;
 	uint16_t effect_count;
@@ -289,6 +291,7 @@ struct core_state {
 	struct core_netdef netdefs[CORE_NETDEFS_MAX], netdef_tried;
 	struct core_net_fault net_faults[CORE_NET_FAULTS_MAX];
 	struct core_protect protects[CORE_PROTECTS_MAX];
+	struct core_drill_item drill_items[CORE_DRILL_ITEMS_MAX];
 	struct core_batch batch;
 	struct core_pools pools;
 	struct core_vm_summary summaries[CORE_VMS_MAX]; /* of idle VMs */
@@ -414,6 +417,7 @@ enum core_command_kind {
 	/* from CORE_LEVEL_R5 on */
 	CORE_CMD_VOLUME_GRACE, /* name; generation: the term; members: whom the grace period waits for. From the volume's owner */
 	CORE_CMD_NODE_HEALTH, /* node, memory_mib; level: its NUMA nodes; name: its version; text: its warning.  From that node, from CORE_LEVEL_R5 on */
+	CORE_CMD_DRILL, /* level: enum core_drill_action, which names the other fields */
 	CORE_CMD_KINDS,
 };
 
@@ -524,6 +528,7 @@ struct core_command {
 	struct core_task_command task;
 	struct core_token_grant token;
 	struct core_access_record access;
+	struct core_drill_command drill;
 	uint16_t vlan;
 	struct core_result result;
 	uint64_t batch;

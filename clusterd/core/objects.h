@@ -591,6 +591,7 @@ struct core_vm {
 	uint16_t track_volume;
 	bool track_kept; /* for readers that have no record, such as `vm backup`; from CORE_LEVEL_R4 on */
 	uint64_t test_task; /* the restore test that has created the VM (protect/runs.h), or 0; from CORE_LEVEL_R4 on */
+	bool drill; /* test_task is a drill, and the VM one of its guests; from CORE_LEVEL_R5 on */
 	struct core_standby standby; /* this and the next from CORE_LEVEL_R4 on */
 	struct core_cause standby_cause;
 	struct core_transfer transfer; /* from CORE_LEVEL_R2 on */

@@ -271,6 +271,7 @@ static void code_machine(struct coder *c, struct core_vm *vm, uint32_t level)
 		return;
 	core_boot_seen_code(c, &vm->boot.seen);
 	code_bool(c, &vm->boot.resetting);
+	code_bool(c, &vm->drill);
 }
 
 static void code_the_vm(struct coder *c, struct core_vm *vm, uint32_t level)
@@ -598,8 +599,10 @@ static void code_state(struct coder *c, struct core_state *st)
 	}
 	if (st->level >= CORE_LEVEL_R4)
 		core_fast_code(c, &st->fast);
-	if (st->level >= CORE_LEVEL_R5)
-		code_u16(c, &st->awaited);
+	if (st->level < CORE_LEVEL_R5)
+		return;
+	code_u16(c, &st->awaited);
+	core_drill_code(c, st);
 }
 
 /* What points at other things must point at things that are there. */

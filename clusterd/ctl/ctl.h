@@ -58,6 +58,8 @@ struct ctl {
 	const char *role_tags, *deadline, *save;
 	const char *from, *shutdown_timeout, *user, *password_file, *fingerprint; /* import sources */
 	const char *mutual_password_file;
+	const char *steps, *network, *target, *idle_volumes; /* drill */
+	bool disruptive, anonymous, skip;
 	bool power_off, keep_snapshots, abandon;
 	long timeout_s;
 	bool command_timeout; /* --timeout follows the command's words and precedes --force */
@@ -245,6 +247,8 @@ int ctl_validate_others(struct ctl *ctl, json_t **ret_others);
 /* ---- report.c ---- */
 /* Writes what validate found to FILE.html and FILE.json; an exit code, after the error was shown. */
 int ctl_report_write(const struct ctl *ctl, const char *file, const json_t *reply);
+/* The same for any report and its page. */
+int ctl_report_files_write(const struct ctl *ctl, const char *file, const json_t *report, const char *html);
 
 /* ---- config.c ---- */
 int ctl_config_export(struct ctl *ctl);

@@ -6,6 +6,7 @@
 #include <getopt.h>
 #include <stddef.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -17,6 +18,7 @@
 #include "clusterd/ctl/import/batch/batch.h"
 #include "clusterd/ctl/bulk/bulk.h"
 #include "clusterd/ctl/ctl.h"
+#include "clusterd/ctl/drill/commands.h"
 #include "clusterd/ctl/help/help.h"
 #include "clusterd/ctl/import/source.h"
 #include "clusterd/ctl/network/network.h"
@@ -105,7 +107,14 @@ static const struct {
 	FLAG("with-memory", with_memory), FLAG("with-settings", with_settings), TEXT("to-cluster", to_cluster), FLAG("pass-through", pass_through),
 	SCOPED_FLAG("abandon", abandon),
 	SCOPED_FLAG("adapt", adapt),
+	SCOPED_FLAG("anonymous", anonymous),
 	SCOPED_TEXT("deadline", deadline),
+	SCOPED_FLAG("disruptive", disruptive),
+	SCOPED_TEXT("idle-volumes", idle_volumes),
+	SCOPED_TEXT("network", network),
+	SCOPED_FLAG("skip", skip),
+	SCOPED_TEXT("steps", steps),
+	SCOPED_TEXT("target", target),
 	SCOPED_TEXT("fingerprint", fingerprint),
 	SCOPED_TEXT("from", from),
 	SCOPED_FLAG("keep-snapshots", keep_snapshots),
@@ -439,6 +448,20 @@ static bool timeout_follows_command(int argc, char **argv)
 	return false;
 }
 
+/* A copy of the arguments, with the verb after the first word. */
+static char **verb_insert(int argc, char **argv, const char *verb)
+{
+	static char **copy;
+
+	copy = calloc((size_t)argc + 2, sizeof(*copy));
+	if (!copy)
+		abort();
+	memcpy(copy, argv, 2 * sizeof(*copy));
+	copy[2] = (char *)verb;
+	memcpy(copy + 3, argv + 2, (size_t)(argc - 2) * sizeof(*copy));
+	return copy;
+}
+
 int main(int argc, char **argv)
 {
 	struct ctl ctl = { .tty = isatty(2) };
@@ -449,6 +472,9 @@ int main(int argc, char **argv)
 	int c, index, rc;
 
 	opterr = 0;
+	/* `drill` with options and no verb is `drill run`. */
+	if (argc > 2 && !strcmp(argv[1], "drill") && argv[2][0] == '-' && !strchr("hu", argv[2][strspn(argv[2], "-")]))
+		argv = verb_insert(argc++, argv, "run");
 	words_make();
 	ctl.command_timeout = timeout_follows_command(argc, argv);
 	options_make(options, command_among(argc, argv));

@@ -4,29 +4,12 @@
 
 #include <time.h>
 
+#include "clusterd/system/html.h"
 #include "common/cl_types.h"
 
 static void escaped(FILE *f, const json_t *json)
 {
-	const char *text = json_is_string(json) ? json_string_value(json) : "";
-
-	for (; *text; text++)
-		switch (*text) {
-		case '&':
-			fputs("&amp;", f);
-			break;
-		case '<':
-			fputs("&lt;", f);
-			break;
-		case '>':
-			fputs("&gt;", f);
-			break;
-		case '"':
-			fputs("&quot;", f);
-			break;
-		default:
-			fputc((unsigned char)*text < 0x20 ? ' ' : *text, f);
-		}
+	cd_html_write(f, json_string_value(json));
 }
 
 void ctl_page_write(FILE *f, const json_t *reply)

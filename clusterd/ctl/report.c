@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* The report of `validate`: FILE.html for people and FILE.json for programs. */
+/* The report of `validate` or of a drill: FILE.html for people and FILE.json for programs. */
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -23,21 +23,29 @@ static int file_write(const struct ctl *ctl, const char *file, const char *endin
 			CTL_OK;
 }
 
-int ctl_report_write(const struct ctl *ctl, const char *file, const json_t *reply)
+int ctl_report_files_write(const struct ctl *ctl, const char *file, const json_t *report, const char *html)
 {
-	CL_CLEANUP_FREE char *json = json_dumps(reply, JSON_INDENT(2)), *html = NULL;
-	size_t len = strlen(file), html_bytes;
+	CL_CLEANUP_FREE char *json = json_dumps(report, JSON_INDENT(2));
+	size_t len = strlen(file);
 	char stem[CD_PATH_MAX];
-	FILE *f = open_memstream(&html, &html_bytes);
 	int rc;
 
 	if (len > 5 && (strcmp(file + len - 5, ".html") == 0 || strcmp(file + len - 5, ".json") == 0))
 		len -= 5;
 	snprintf(stem, sizeof(stem), "%.*s", (int)len, file);
+	rc = file_write(ctl, stem, ".html", html);
+	return rc == CTL_OK ? file_write(ctl, stem, ".json", json) : rc;
+}
+
+int ctl_report_write(const struct ctl *ctl, const char *file, const json_t *reply)
+{
+	CL_CLEANUP_FREE char *html = NULL;
+	size_t html_bytes;
+	FILE *f = open_memstream(&html, &html_bytes);
+
 	if (f) {
 		ctl_page_write(f, reply);
 		fclose(f);
 	}
-	rc = file_write(ctl, stem, ".html", html);
-	return rc == CTL_OK ? file_write(ctl, stem, ".json", json) : rc;
+	return ctl_report_files_write(ctl, file, reply, html);
 }

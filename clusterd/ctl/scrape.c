@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "clusterd/ctl/ctl.h"
+#include "clusterd/ctl/drill/commands.h"
 #include "clusterd/ctl/metrics.h"
 #include "clusterd/ctl/network/network.h"
 #include "clusterd/ctl/protect/protect.h"
@@ -65,6 +66,7 @@ static int text_make(struct ctl *ctl, char **ret_text)
 		imports_add(ctl, status);
 	ctl_metrics_print(text, status);
 	ctl_protect_metrics_print(text, status);
+	ctl_drill_metrics_print(text, json_object_get(status, "drill"));
 	if (ctl_call(ctl, ctl_request_new("meters"), QUESTION_MS, &meters) == CTL_OK)
 		ctl_metrics_meters_print(text, meters);
 	if (ctl_number(status, "level") >= CORE_LEVEL_R3 &&

@@ -5,6 +5,7 @@
 #include <time.h>
 
 #include "clusterd/ctl/ctl.h"
+#include "clusterd/ctl/drill/commands.h"
 #include "clusterd/ctl/moved.h"
 #include "clusterd/ctl/protect/protect.h"
 #include "clusterd/ctl/table.h"
@@ -464,6 +465,7 @@ void ctl_show_status(const json_t *status)
 	if (json_is_true(json_object_get(json_object_get(status, "certificate"), "soon")))
 		printf("*** the web console's certificate must be renewed: `clusterctl certificate show` ***\n");
 	rekey_print(json_object_get(status, "rekey"));
+	ctl_drill_summary_print(json_object_get(status, "drill"));
 	if (json_is_true(json_object_get(status, "by_keys")))
 		printf("no majority answers, but this node holds its reservations: its VMs keep running, and nothing is started or moved\n");
 	if (json_is_true(json_object_get(status, "frozen")))

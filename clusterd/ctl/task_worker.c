@@ -14,6 +14,7 @@
 #include <syslog.h>
 
 #include "clusterd/ctl/ctl.h"
+#include "clusterd/ctl/drill/commands.h"
 #include "clusterd/system/paths.h"
 #include "clusterd/tasks/record.h"
 #include "clusterd/worker/relay.h"
@@ -136,6 +137,8 @@ static int child_run(struct ctl *ctl, const json_t *request)
 {
 	(void)signal(SIGINT, on_interrupt);
 	close(CD_TASK_FD);
+	if (ctl_number(request, "work") == CORE_WORK_DRILL)
+		return ctl_drill_work(ctl);
 	if (ctl_number(request, "work"))
 		return protect_worker_run(ctl, request);
 	if (cd_task_relay_start(request) < 0)

@@ -57,13 +57,16 @@ static void test_vm_keep(struct cd *cd, const struct core_vm *vm)
 {
 	const struct core_state *st = cd_state(cd);
 	const struct core_vm *needy = vm_without_capacity(st);
-	const bool tested = core_run_of(st, vm->test_task),
+	const bool tested = vm->drill ? st->drill.state == CORE_DRILL_RUNNING
+				      : core_run_of(st, vm->test_task) != NULL,
 		   stopped = vm->state == CORE_VM_STOPPED || vm->state == CORE_VM_FAILED,
-		   evicted = vm->copies && st->nodes[vm->node].state != CORE_NODE_UP;
+		   evicted = vm->copies && (vm->drill ? st->nodes[vm->node].drain
+						      : st->nodes[vm->node].state != CORE_NODE_UP);
 	struct core_command *cmd;
 	struct core_protect key;
 
-	if (tested ? !needy && !evicted : !stopped && !vm->run && vm->force)
+	if (tested ? (!needy && !evicted) || (vm->drill && !vm->run)
+		   : !stopped && !vm->run && vm->force)
 		return;
 	core_protect_init(&key, CORE_PROTECT_TEST, vm->config.name, "");
 	cmd = cd_protect_command(cd, CORE_PROTECT_TEST_END, &key);

@@ -25,6 +25,7 @@
 #include "clusterd/requests/request_listing.h"
 #include "clusterd/requests/request.h"
 #include "clusterd/requests/request_connections.h"
+#include "clusterd/requests/request_drill.h"
 #include "clusterd/requests/request_network.h"
 #include "clusterd/requests/verb_class.h"
 #include "clusterd/requests/view.h"

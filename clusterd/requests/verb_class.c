@@ -141,6 +141,17 @@ enum {
 	CLASS(cd_request_vm_usage, CD_LOOKS),
 	CLASS(cd_request_meters, CD_LOOKS),
 	CLASS(cd_request_volume_state, CD_LOOKS),
+	CLASS(cd_request_drill_run, CD_CHANGES),
+	CLASS(cd_request_drill_show, CD_LOOKS),
+	CLASS(cd_request_drill_report, CD_LOOKS),
+	CLASS(cd_request_drill_continue, CD_CHANGES),
+	CLASS(cd_request_drill_cancel, CD_CHANGES),
+	CLASS(cd_request_drill_schedule, CD_CHANGES),
+	CLASS(cd_request_drill_state, CD_ROOTS | ROUTINE),
+	CLASS(cd_request_drill_act, CD_ROOTS | ROUTINE),
+	CLASS(cd_request_drill_journal, CD_ROOTS | ROUTINE),
+	CLASS(cd_request_drill_check, CD_ROOTS | ROUTINE),
+	CLASS(cd_request_drill_power, CD_ROOTS),
 	CLASS(cd_request_validate, CD_PROBES),
 };
 

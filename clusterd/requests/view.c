@@ -14,6 +14,7 @@
 #include "clusterd/balance/progress.h"
 #include "clusterd/config/export_json.h"
 #include "clusterd/config/protect_json.h"
+#include "clusterd/drill/drill.h"
 #include "clusterd/core/tolerance/tolerance.h"
 #include "clusterd/core/vm/sharing/sharing.h"
 #include "clusterd/vms/moves.h"
@@ -570,6 +571,7 @@ static json_t *view_cluster(struct cd *cd, bool spare)
 	if (spare)
 		json_object_set_new(status, "spare", view_spare(st));
 	json_object_set_new(status, "balance", cd_balance_json(cd));
+	json_object_set_new(status, "drill", cd_drill_summary(st));
 	json_object_set_new(status, "leases", cd_leases_json());
 	return status;
 }

@@ -11,6 +11,7 @@
 #include "clusterd/connections/connections.h"
 #include "clusterd/core/tolerance/tolerance.h"
 #include "clusterd/daemon.h"
+#include "clusterd/drill/drill.h"
 #include "clusterd/host/host.h"
 #include "clusterd/network/network.h"
 #include "clusterd/system/field.h"
@@ -31,7 +32,7 @@
 #include "common/cl_cleanup.h"
 
 struct cd_question {
-	enum { ASKS_FACTS, ASKS_LUNS, ASKS_ENTER, ASKS_LEAVE, ASKS_SECRET, ASKS_ADDRESSES, ASKS_USAGE, ASKS_RUN, ASKS_AGENT, ASKS_MOVES, ASKS_AUDIT, ASKS_LOCKS, ASKS_KEYS, ASKS_NETWORK, ASKS_FIRMWARE, ASKS_NMI, ASKS_TOLERANCE, ASKS_SESSIONS, ASKS_SESSION_END, ASKS_STORAGE, ASKS_RESCAN, ASKS_REPORT, ASKS } what;
+	enum { ASKS_FACTS, ASKS_LUNS, ASKS_ENTER, ASKS_LEAVE, ASKS_SECRET, ASKS_ADDRESSES, ASKS_USAGE, ASKS_RUN, ASKS_AGENT, ASKS_MOVES, ASKS_AUDIT, ASKS_LOCKS, ASKS_KEYS, ASKS_NETWORK, ASKS_FIRMWARE, ASKS_NMI, ASKS_TOLERANCE, ASKS_SESSIONS, ASKS_SESSION_END, ASKS_STORAGE, ASKS_RESCAN, ASKS_REPORT, ASKS_DRILL, ASKS_DISKS, ASKS_INVENTORY, ASKS } what;
 	struct cd_facts facts;
 	struct cd_usage *usage;
 	struct cd_moves *moves;
@@ -43,6 +44,7 @@ struct cd_question {
 	bool may_run;
 	char vm[CL_NAME_MAX], action[16]; /* AGENT, KEYS */
 	char *data;
+	json_t *list; /* INVENTORY: the LUNs; DISKS: the requests */
 	json_int_t time_ms, offset;
 };
 
@@ -77,7 +79,7 @@ struct cd_question *cd_question_new(const struct cd *cd, const json_t *request)
 {
 	static const char *const names[ASKS] = { "facts", "luns", "scratch-enter", "scratch-leave",
 						 "fence-secret", "addresses", "usage", "run", "vm-agent", "moves", "audit", "locks", "vm-keys", "network", "firmware", "vm-nmi", "vm-tolerance", "sessions", "session-end",
-						 "storage", "lun-rescan", "support-report" };
+						 "storage", "lun-rescan", "support-report", "drill", "drill-check", "inventory" };
 	struct cd_question *q;
 	unsigned what = 0;
 
@@ -92,6 +94,8 @@ struct cd_question *cd_question_new(const struct cd *cd, const json_t *request)
 	snprintf(q->node, sizeof(q->node), "%s", cd->self->name);
 	cd_facts_ask(cd, what == ASKS_LUNS, &q->facts);
 	q->usage = what == ASKS_USAGE ? cd_usage_ask(cd) : NULL;
+	q->list = what == ASKS_INVENTORY ? cd_inventory_luns(cd_state(cd)) :
+		  what == ASKS_DISKS ? cd_drill_disks_resolve(cd_state(cd), json_object_get(request, "disks")) : NULL;
 	q->moves = what == ASKS_MOVES ? cd_moves_ask(cd) : NULL;
 	snprintf(q->lun, sizeof(q->lun), "%s", cd_field_text(request, "lun"));
 	snprintf(q->device, sizeof(q->device), "%s", cd_field_text(request, "device"));
@@ -149,6 +153,12 @@ json_t *cd_question_answer(const struct cd_question *q)
 		return cd_connections_rescan(q->node);
 	if (q->what == ASKS_REPORT)
 		return cd_support_report(q->id, strcmp(q->action, "cluster") == 0, q->offset);
+	if (q->what == ASKS_DRILL)
+		return cd_drill_journal();
+	if (q->what == ASKS_INVENTORY)
+		return json_pack("{s:b s:o}", "ok", 1, "inventory", cd_inventory_read("", q->node, q->list));
+	if (q->what == ASKS_DISKS)
+		return cd_drill_disks_check(q->list);
 	if (q->what == ASKS_LOCKS)
 		return cd_csvd_locks(q->node);
 	if (q->what == ASKS_RUN)
@@ -181,5 +191,6 @@ void cd_question_free(struct cd_question *question)
 	free(question->moves);
 	free(question->command);
 	free(question->data);
+	json_decref(question->list);
 	free(question);
 }

@@ -24,6 +24,17 @@ TYPE("NetworkWarning", "node:s text:s")
 TYPE("Uplink", "name:s state:up|down|active|standby|no-lacp-partner")
 TYPE("NetworkState", "node:s state:up|down|unreachable|unknown|no-uplink text:s uplinks:[]Uplink")
 TYPE("NetworkObject", "kind:" CORE_NETDEF_NOUNS " name:s settings:o nodes?:[]NetworkState")
+#define DRILL "state:never|running|passed|failed|incomplete|cancelled task:i cancelling:b" \
+	" started_ms:~i ended_ms:~i current:~DrillOrder results:i passed_ms:~i passed_steps:[]s passes:{}~i" \
+	" failed_steps:[]s changed:[]s outdated_steps:[]s schedule:~s"
+#define DRILL_STEP "name:s kind:safe|disruptive|operator does:s risk:s"
+TYPE("DrillOrder", "step:s node:s subject:s asks:~s")
+TYPE("DrillSummary", DRILL)
+TYPE("DrillOptions", "steps:[]s network:s target:s memory_mib:i")
+TYPE("DrillItem", "node:s subject:s result:pass|fail|not-tested finding:~s cause:s details:s remedy:s"
+     " figures:{}i figures_text:s task:i ts_ms:i")
+TYPE("DrillStep", DRILL_STEP " result:pass|fail|not-tested passed_ms:~i changed:[]s items:[]DrillItem")
+TYPE("DrillPlanStep", DRILL_STEP " refusal:~s")
 TYPE("Initiator", "type:iscsi|fc name:s")
 TYPE("Connection", "node:s state:up|degraded|down|connecting text:s sessions?:i luns?:{}i size?:i"
      " free?:i")
@@ -211,7 +222,7 @@ REPLY("session", "user:s role:admin|operator|view csrf:s limited:b totp:off|on|r
       " tie_breaker?:s by_keys?:b frozen_reason?:~s missing?:s voters?:[]s present?:[]s outside?:~Exclusion" \
       " fence_devices?:[]FenceDevice resources?:[]Resource settings?:ClusterSettings" \
       " spare?:Spare balance?:~Balancer leases?:[]Lease pulses?:Pulses" \
-      " certificate?:~ConsoleCertificate"
+      " certificate?:~ConsoleCertificate drill?:DrillSummary"
 REPLY("status", STATUS)
 REPLY("summary", STATUS " bridges:{}b")
 REPLY("vm-list", "vms:[]VmRow next:~i")
@@ -228,6 +239,9 @@ REPLY("network-set", "job?:i state?:s text?:s steps?:[]NetworkStep affected?:[]A
 REPLY("network-list", "objects:[]NetworkObject ports:[]NetworkPort warnings:[]NetworkWarning"
       " bridges:[]PlainBridge settings:[]o silent:{}s")
 REPLY("storage-list", "objects:[]StorageObject initiators:{}[]Initiator settings:[]o silent:{}s")
+REPLY("drill-run", "job?:i state?:s text?:s steps?:[]DrillPlanStep")
+REPLY("drill-show", DRILL " steps:[]DrillStep options:~DrillOptions scheduled:~DrillOptions")
+REPLY("drill-report", "report:o html:s")
 REPLY("lun-rescan", "nodes:[]Rescan silent:{}s")
 REPLY("support-report", "id:s complete:b size?:i data?:s")
 REPLY("replica-status", "fingerprint:s peers:[]Protection replicas:[]VmProtection fields:[]o")

@@ -165,6 +165,13 @@ groups:
         annotations:
           summary: "The backup of VM {{ $labels.vm }} has failed or is overdue"
           description: "`clusterctl backup-job list` shows the cause."
+      - alert: HoldfastDrillFailed
+        expr: holdfast_drill_failed == 1
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "The step {{ $labels.step }} of the drill has failed"
+          description: "`clusterctl drill show` has the cause and the remedy."
       - alert: HoldfastBackupTampered
         expr: holdfast_backup_tampered == 1
         for: 1m

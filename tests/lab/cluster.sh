@@ -156,6 +156,14 @@ units_install() {  # units_install NODE...: the staged files on nodes with syste
 }
 
 guide_commands() { sed -n "/^## $2\$/,/^## /s/^    //p" "$LAB_DIR/../../docs/guide/$1"; }  # guide_commands PAGE HEADING
+guide_run() {  # guide_run PAGE HEADING SED-SCRIPT: runs the section's commands on n1, in /root
+	local line count=0
+	while read -r -u 3 line; do
+		on n1 sh -c "cd /root; ${line#*# }" || fail "$line"
+		count=$((count + 1))
+	done 3< <(guide_commands "$1" "$2" | sed "$3")
+	[ $count -gt 0 ] || fail "the guide has no commands under '$2'"
+}
 
 all_up() {  # all_up N, as seen from $2
 	ctl "$2" node list --json 2> /dev/null | jq -e --argjson n "$1" '[.nodes[] | select(.state == "up")] | length == $n' > /dev/null
@@ -282,7 +290,7 @@ guests_need() {  # the guest of a stamper, in $W, which goes with the test; $H: 
 	W=$(mktemp -d)
 	trap 'rm -rf "$W"' EXIT
 	if tiny_guest; then
-		cp "$BUILD_DIR/tests/operations/stamper.bzImage" "$W/vmlinuz" && echo unused > "$W/initrd" || fail "make operations-programs builds the tiny guest"
+		cp "$BUILD_DIR/drill/drill-guest" "$W/vmlinuz" && echo unused > "$W/initrd" || fail "the tiny guest is not built"
 	else
 		"$LAB_DIR/guest/mkguest" --root "${LAB_CACHE:-$BUILD_DIR/lab}/root" --stamper "$STAMPER" --out "$W" || fail mkguest
 	fi

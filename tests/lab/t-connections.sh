@@ -11,14 +11,7 @@ CHAP='planted-chap#1=' MUTUAL=planted-mutual-2 SMB='planted smb,3$'
 guests_need
 trap '"$LAB" down; rm -rf "$W"' EXIT
 
-guide() {  # guide HEADING
-	local line count=0
-	while read -r -u 3 line; do
-		on n1 sh -c "cd /root; ${line#*# }" || fail "$line"
-		count=$((count + 1))
-	done 3< <(guide_commands connections.md "$1" | sed "s/PORTAL\([12]\)/$SAN:326\1/g; s|NFS-SERVER:/EXPORT|$SAN:/|; s|SMB-SERVER/SHARE|$SAN/backup$|; s/ACCOUNT/root/")
-	[ $count -gt 0 ] || fail "the guide has no commands under '$1'"
-}
+guide() { guide_run connections.md "$1" "s/PORTAL\([12]\)/$SAN:326\1/g; s|NFS-SERVER:/EXPORT|$SAN:/|; s|SMB-SERVER/SHARE|$SAN/backup$|; s/ACCOUNT/root/"; }
 state() { ctl n1 "$1" list --json | jq -r --arg n "$2" '.objects[] | select(.name == $n) | [.nodes[].state] | join(" ")'; } # state KIND NAME
 state_is() { [ "$(state "$1" "$2")" = "$3" ]; }
 records() { on "$1" iscsiadm -m node | sort; }
@@ -118,7 +111,7 @@ for node in n1 n2; do
 	on $node grep -q share-mount /run/arguments && on $node grep -q op=new /run/arguments || fail "no arguments were recorded"
 	lacks 'planted[- ][cms]' "$node has no secret in arguments or logs" on $node sh -c 'cat /run/arguments /var/lib/holdfast/state.db* | tr -d "\\0"; journalctl; clusterctl config export'
 done
-is "" "$(on n2 ls /run/holdfast/reports)" "n2 keeps no report"
+prints_nothing "n2 keeps no report" on n2 ls /run/holdfast/reports
 ctl n1 vm stop web --force || fail "vm stop"
 
 say "a boot while the NAS refuses"

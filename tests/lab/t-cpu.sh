@@ -162,7 +162,7 @@ lab up --nodes 2 --luns 1 --cpus 2 --memory 2G --init systemd || fail "up"
 units_install n1 n2
 cluster_make n1 n2
 volume_make
-for node in n1 n2; do push $node "$BUILD_DIR/tests/operations/stamper.bzImage" /srv/kernel || fail "push"; done
+for node in n1 n2; do push $node "$BUILD_DIR/drill/drill-guest" /srv/kernel || fail "push"; done
 weights
 spill
 limits

@@ -17,7 +17,7 @@ say() {
 }
 
 sources() {
-	find common quorum images scsi3pr fencing services csv vmm clusterd protect resources console bench tests \
+	find common quorum images scsi3pr fencing services csv vmm clusterd protect drill resources console bench tests \
 		-name '*.[ch]' -type f 2>/dev/null | sort
 }
 
@@ -68,7 +68,7 @@ third_party() {
 	jansson.h)
 		# what the pure parts of clusterd (core, log, replica) and of the others may not see
 		ret='common/* clusterd/access/sessions.h clusterd/admission/* clusterd/balance/* clusterd/config/* clusterd/cpu/* clusterd/ctl/* clusterd/effects/*
-			clusterd/connections/* clusterd/health/* clusterd/iscsi/* clusterd/history/* clusterd/host/* clusterd/import/*main.c clusterd/import/records.[ch] clusterd/import/disks/source_qemu.c clusterd/network/* clusterd/notices/* clusterd/protect/* protect/* clusterd/requests/* clusterd/system/* clusterd/tasks/* clusterd/validate/* clusterd/vms/* clusterd/volumes/* clusterd/worker/*
+			clusterd/connections/* clusterd/drill/* drill/agent/* clusterd/health/* clusterd/iscsi/* clusterd/history/* clusterd/host/* clusterd/import/*main.c clusterd/import/records.[ch] clusterd/import/disks/source_qemu.c clusterd/network/* clusterd/notices/* clusterd/protect/* protect/* clusterd/requests/* clusterd/system/* clusterd/tasks/* clusterd/validate/* clusterd/vms/* clusterd/volumes/* clusterd/worker/*
 			csv/lanes.h csv/multipath.h csv/space.h csv/lock_report.h csv/writeback.h csv/disk/disk.h csv/disk/diskjournal.h csv/owner/owner.h scsi3pr/tool_*.h vmm/vm_config.c vmm/config/* images/tool/* fencing/ask_json.c fencing/agent/main.c console/*'
 		;;
 	qb/*) ret='clusterd/daemon.h clusterd/*_qb.c clusterd/*_qb.h clusterd/main.c clusterd/ctl/*_qb.c' ;;
@@ -91,12 +91,13 @@ room_may() {
 	daemon.h) ret='system' ;;
 	host) ret='core replica system store corosync daemon.h' ;;
 	cpu | network | tasks) ret='core system daemon.h host' ;;
+	drill) ret='core system daemon.h host tasks protect' ;;
 	failover) ret='core system corosync pulse daemon.h host' ;;
 	connections) ret='core system config daemon.h host iscsi' ;;
 	health) ret='core system daemon.h host iscsi cpu connections' ;;
 	vms) ret='core system daemon.h host network cpu' ;;
 	volumes) ret='shares core system daemon.h host vms' ;;
-	validate) ret='connections iscsi failover health network shares access core system corosync daemon.h host vms volumes' ;;
+	validate) ret='drill connections iscsi failover health network shares access core system corosync daemon.h host vms volumes' ;;
 	admission) ret='core system corosync daemon.h host vms volumes validate' ;;
 	notices) ret='core system daemon.h host vms admission protect' ;;
 	balance) ret='core system daemon.h host vms admission' ;;
@@ -105,8 +106,8 @@ room_may() {
 	access) ret='core system daemon.h host' ;;
 	files) ret='core system daemon.h host access' ;;
 	protect) ret='core system worker config daemon.h host tasks vms volumes admission' ;;
-	requests) ret='connections health failover protect network access files tasks core system worker config corosync daemon.h host vms volumes validate admission notices balance history' ;;
-	ctl) ret='tasks core system worker config vms history requests' ;;
+	requests) ret='drill connections health failover protect network access files tasks core system worker config corosync daemon.h host vms volumes validate admission notices balance history' ;;
+	ctl) ret='drill tasks core system worker config vms history requests' ;;
 	*) ret='nothing: it is not in the table' ;;
 	esac
 }
@@ -117,7 +118,7 @@ room_check() { # FILE INCLUDED
 	[ "$from" = "$to" ] && return
 	case $2 in *_int.h) say "$1: includes $2, which is for clusterd/$to alone" ;; esac
 	case $from/$2 in
-	main.c/* | ctl/*/import/records.h | requests/*/import/records.h | ctl/*/protect/sheet.h) return ;;
+	main.c/* | ctl/*/import/records.h | requests/*/import/records.h | ctl/*/protect/sheet.h | cpu/*/vms/rundir.h) return ;;
 	esac
 	room_may "$from"
 	case " $ret " in

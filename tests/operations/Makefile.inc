@@ -12,10 +12,6 @@ operations_preload = %D%/native/preload.c %D%/native/kvm.c %D%/native/kvm_cpu.c 
 		-shared -fPIC -o $@ $(filter %.c,$^)
 %D%/calendar.so: %D%/native/calendar.c
 	$(AM_V_CCLD)$(MKDIR_P) $(@D) && $(CC) -O2 -Wall -Werror -D_GNU_SOURCE -shared -fPIC -o $@ $<
-tiny_machine = %D%/guest/guest.ld %D%/guest/start.S %D%/guest/machine.c %D%/guest/machine.h
-tiny_link = $(MKDIR_P) $(@D) && $(CC) -O2 -Wall -Wextra -Werror -Wno-unused-parameter -D_GNU_SOURCE -I$(srcdir) \
-	-ffreestanding -fno-pic -mgeneral-regs-only -mno-red-zone -fno-stack-protector -fcf-protection=none \
-	-nostdlib -static -Wl,--build-id=none -o $@ -T $(filter-out %.h,$^)
 %D%/guest.bzImage: $(tiny_machine) %D%/guest/guest.c
 	$(AM_V_CCLD)$(tiny_link)
 %D%/agent.bzImage: $(tiny_machine) %D%/guest/agent.c
@@ -23,16 +19,12 @@ tiny_link = $(MKDIR_P) $(@D) && $(CC) -O2 -Wall -Wextra -Werror -Wno-unused-para
 operations-programs: %D%/agent.bzImage
 CLEANFILES += %D%/agent.bzImage
 EXTRA_DIST += %D%/guest/agent.c
-tiny_loaded = $(addprefix tests/lab/guest/tiny/,multiboot.S boot_info.h libc.c tiny.h)
-tiny_stamper = $(tiny_loaded) $(addprefix tests/lab/guest/,tiny/main.c tiny/load.c tiny/reads.c tiny/tcp.c tiny/tpm.c ring.c stamp.c ram.c)
-%D%/stamper.bzImage: $(tiny_machine) $(tiny_stamper) common/cl_wire.c common/cl_types.c
-	$(AM_V_CCLD)$(tiny_link)
 tiny_survey = $(addprefix tests/lab/guest/tiny/,survey.c survey.h survey_cpu.c survey_pci.c survey_tables.c)
 %D%/survey.bzImage: $(tiny_machine) $(tiny_loaded) $(tiny_survey)
 	$(AM_V_CCLD)$(tiny_link)
 CLEANFILES += %D%/survey.bzImage
 EXTRA_DIST += $(tiny_survey)
-CLEANFILES += %D%/preload.so %D%/calendar.so %D%/guest.bzImage %D%/stamper.bzImage
+CLEANFILES += %D%/preload.so %D%/calendar.so %D%/guest.bzImage
 
 test_scripts += %D%/selftest.py
 dist_check_SCRIPTS += %D%/run.py
@@ -40,12 +32,12 @@ EXTRA_DIST += %D%/README.md %D%/agent.py %D%/cluster.py %D%/faults.py %D%/genera
 	%D%/model.py %D%/operations.py %D%/outside.py %D%/power.py %D%/record.py %D%/runner.py %D%/script.py %D%/shrink.py %D%/vhdx.py %D%/scripts \
 	%D%/native/backend.py %D%/native/devmapper.py %D%/native/node.py $(operations_preload) \
 	%D%/native/calendar.c %D%/native/counters.py %D%/native/launch.py %D%/year.py \
-	%D%/guest/guest.c $(tiny_machine) $(tiny_stamper)
+	%D%/guest/guest.c
 
 OPERATIONS_SEEDS = 2
 OPERATIONS_FLAGS = $(srcdir)/%D%/scripts/*.ops
 .PHONY: operations operations-programs operations-stage
-operations-programs: %D%/blockfs %D%/preload.so %D%/calendar.so %D%/guest.bzImage %D%/stamper.bzImage tests/cluster/target
+operations-programs: %D%/blockfs %D%/preload.so %D%/calendar.so %D%/guest.bzImage drill/drill-guest tests/cluster/target
 # Targets that run at the same time get one installed tree: make operations STAGE=DIRECTORY.
 STAGE = %D%/stage
 operations-stage: all operations-programs

@@ -162,6 +162,7 @@ void core_state_copy(struct core_state *to, const struct core_state *from)
 	COPY(tokens, from->token_count);
 	COPY(accesses, from->access_count);
 	COPY(protects, from->protect_count);
+	COPY(drill_items, from->drill.item_count);
 	COPY(services, from->service_count);
 	COPY(effects, from->effect_count);
 	COPY(jobs, from->job_count ? from->job_count : CORE_JOBS_MAX);

@@ -63,13 +63,16 @@ void core_power_lost(struct core_state *st, struct core_node *n)
 {
 	struct core_power *p = &st->power[n->id];
 	uint64_t until_ms;
+	bool planned;
 
 	if (st->level < CORE_LEVEL_R3 || !core_power_can(st, n->id) || CORE_MUTANT(480))
 		return;
-	n->spared = n->shutdown || !core_node_held(st, n);
+	/* A drill tests the LUNs' proof, and must not follow a wrong BMC address to a second node. */
+	planned = n->shutdown || core_drill_disrupts(st);
+	n->spared = planned || !core_node_held(st, n);
 	if (!n->spared)
 		return;
-	until_ms = st->now_ms + (n->shutdown ? REBOOT_MS : takeover_ms(st, n));
+	until_ms = st->now_ms + (planned ? REBOOT_MS : takeover_ms(st, n));
 	if (until_ms > p->retry_ms)
 		p->retry_ms = until_ms;
 }

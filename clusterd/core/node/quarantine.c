@@ -66,7 +66,7 @@ void core_quarantine_lost(struct core_state *st, struct core_node *n, enum core_
 	 * gone from an incarnation in good standing: the cluster takes keys only of those that it
 	 * has given up.
 	 */
-	if (n->pause || why == CORE_WHY_FENCE_ASKED || why == CORE_WHY_TOLD_TO_END || (why == CORE_WHY_KEY_LOST && st->level >= CORE_LEVEL_R2))
+	if (n->pause || core_drill_disrupts(st) || why == CORE_WHY_FENCE_ASKED || why == CORE_WHY_TOLD_TO_END || (why == CORE_WHY_KEY_LOST && st->level >= CORE_LEVEL_R2))
 		return;
 	if (n->losses == CORE_LOSSES_MAX) {
 		memmove(n->lost_ms, n->lost_ms + 1, sizeof(n->lost_ms) - sizeof(n->lost_ms[0]));

@@ -105,7 +105,12 @@ void core_protect_guard(const struct core_state *st, const struct core_vm *vm, u
 	    command == CORE_CMD_DISK_SIZE || command == CORE_CMD_STANDBY_LOST ||
 	    (command == CORE_CMD_VM_CLAIM && vm->transfer.step == CORE_TRANSFER_WHOLE))
 		return;
-	if (vm->test_task && !test_vm_accepts(command))
+	if (vm->drill && !test_vm_accepts(command) && command != CORE_CMD_VM_MIGRATE &&
+	    command != CORE_CMD_VM_CANCEL && command != CORE_CMD_CHECKPOINT_CREATE &&
+	    command != CORE_CMD_CHECKPOINT_DELETE)
+		CORE_REFUSE(ans, WRONG_STATE | EPERM, "VM ", name,
+			    " belongs to a drill and will be deleted");
+	if (vm->test_task && !vm->drill && !test_vm_accepts(command))
 		CORE_REFUSE(
 			ans, WRONG_STATE | EPERM, "VM ", name,
 			" belongs to a restore test and will be deleted; use `vm restore --as`");
@@ -132,7 +137,7 @@ void core_protect_eligible(const struct core_vm *vm, bool omits_shared, struct c
 {
 	const struct core_vm_config *c = &vm->config;
 
-	if (vm->test_task)
+	if (vm->test_task && !(vm->drill && omits_shared)) /* a drill tests backups */
 		CORE_REFUSE(ans, INVALID, "VM ", c->name, " belongs to a restore test");
 	if (!c->disk_count)
 		CORE_REFUSE(ans, INVALID, "VM ", c->name, " has no disk");

@@ -145,7 +145,8 @@ static bool job_includes(const struct core_protect *job, const char *name, const
 bool core_job_selects(const struct core_protect *job, const struct core_vm *vm)
 {
 	return vm->state != CORE_VM_UNUSED && vm->state != CORE_VM_CREATING &&
-	       vm->state != CORE_VM_DELETING && !vm->transfer.step && !vm->test_task &&
+	       vm->state != CORE_VM_DELETING && !vm->transfer.step &&
+	       (!vm->test_task || (vm->drill && !strcmp(job->name, vm->config.name))) &&
 	       !core_tags_meet(vm->policy.tags, CORE_TEST_TAG) &&
 	       job_includes(job, vm->config.name, vm->policy.tags);
 }

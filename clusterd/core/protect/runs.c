@@ -22,7 +22,7 @@ unsigned core_restore_tests(const struct core_state *st)
 	for (const struct core_protect *p = st->protects; p < st->protects + st->protect_count; p++)
 		count += p->kind == CORE_PROTECT_TEST && p->state == CORE_PROTECT_COPYING;
 	for (const struct core_vm *vm = st->vms; vm < st->vms + st->vm_count; vm++)
-		count += vm->test_task && !core_run_of(st, vm->test_task);
+		count += vm->test_task && !vm->drill && !core_run_of(st, vm->test_task);
 	return count;
 }
 

@@ -35,7 +35,8 @@ bool core_daily_report_is_due(const struct core_state *st, uint64_t day);
 /* Tests that run, or whose VM still exists. */
 unsigned core_restore_tests(const struct core_state *st);
 
-/* test_vms.c: only CORE_CMD_VM_PLACE sets a VM's test_task, and only on a VM that it creates. */
+/* test_vms.c: a VM gets its test_task when a restore test or a drill creates it, and never later.
+ */
 /* CORE_PROTECT_TEST_END: ends the test, and takes the next step in deleting its VM. */
 void core_test_vm_end(struct core_state *st, const struct core_command *cmd,
 		      struct core_answer *ans);

@@ -195,6 +195,10 @@ static void waiting_reconcile(struct core_state *st, struct core_service *s, uin
 		waits(st, s, core_cause(CORE_WHY_SERVICE_DISARMED, 0, 0, 0));
 		return;
 	}
+	if (core_drill_disrupts(st)) {
+		waits(st, s, core_cause(CORE_WHY_WAIT_DRILL, 0, 0, 0));
+		return;
+	}
 	if (!node) {
 		waits(st, s, why);
 		core_job_end_reason(st, &s->job, true, why); /* it starts as soon as it can */

@@ -263,6 +263,8 @@ static void workers_fail(struct core_state *st, uint8_t node)
 	for (const struct core_job *task = st->jobs; task < st->jobs + st->job_count; task++) {
 		uint64_t id = task->id;
 
+		if (task->work == CORE_WORK_DRILL)
+			continue;
 		if (task->work >= CORE_WORK_PRUNE && task->node == node)
 			core_run_interrupt(st, task, "interrupted by the failure of its node");
 		if (task->work && task->node == node)

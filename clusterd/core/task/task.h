@@ -53,6 +53,8 @@ enum core_work {
 	CORE_WORK_CONFIGURATION,
 	CORE_WORK_RESTORE_TEST,
 	CORE_WORK_NBD_EXPORT,
+	CORE_WORK_DRILL, /* from CORE_LEVEL_R5 on; the task moves to another node instead of failing
+			  */
 	CORE_WORKS,
 };
 

@@ -30,7 +30,8 @@ const char *core_task_command_name(const struct core_job *task)
 						       "backup-target-hold",
 						       "backup-configuration",
 						       "backup-job-test",
-						       "backup-export" };
+						       "backup-export",
+						       "drill" };
 
 	if (task->command == CORE_CMD_VM_POWER)
 		return core_vm_action_name(task->action);
@@ -118,6 +119,15 @@ static void drain_cancel(struct core_state *st, struct core_node *n)
 static void cancel(struct core_state *st, struct core_job *task, const struct core_command *cmd,
 		   struct core_answer *ans)
 {
+	/* The worker first undoes its step. A second cancellation interrupts the worker. */
+	if (task->work == CORE_WORK_DRILL && !st->drill.cancel) {
+		st->drill.cancel = true;
+		core_text_join(
+			ans->text, sizeof(ans->text),
+			"The drill ends after the cluster has recovered from its current step",
+			NULL);
+		return;
+	}
 	switch (cancel_method(st, task)) {
 	case CANCEL_IMPOSSIBLE:
 		CORE_REFUSE(ans, WRONG_STATE, core_task_command_name(task), " ", task->name,
@@ -159,6 +169,8 @@ static void start_check(const struct core_state *st, const struct core_vm *vm,
 
 	if (!work || !cl_name_valid(cmd->name))
 		CORE_REFUSE(ans, INVALID, "a worker task needs a kind of work and a VM name");
+	if ((work == CORE_WORK_DRILL) != (cmd->kind == CORE_CMD_DRILL))
+		CORE_REFUSE(ans, INVALID, "only `drill run` starts a drill");
 	if (task && core_work_occupies_vm(work))
 		CORE_REFUSE(ans, BUSY, "VM ", cmd->name, " already has a running ",
 			    core_task_command_name(task), " task");

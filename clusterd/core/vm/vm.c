@@ -102,6 +102,10 @@ static void start_reconcile(struct core_state *st, struct core_pass *pass, uint1
 	}
 	if (core_disarmed_waits(st, vm))
 		return;
+	if (core_drill_disrupts(st) && !vm->drill && !CORE_MUTANT(1407)) {
+		core_vm_why(vm, CORE_WHY_WAIT_DRILL, 0, 0);
+		return;
+	}
 	if (st->now_ms < vm->hold_until_ms) {
 		core_vm_why(vm, CORE_WHY_VM_WAIT_HOLD, vm->node, vm->hold_until_ms - st->now_ms);
 		return;

@@ -94,6 +94,11 @@ void core_op_vm_create(struct core_state *st, const struct core_command *cmd,
 	st->vm_free = (uint16_t)(i + 1);
 	core_lookup_add_vm(st, vm);
 	vm->adopt = cmd->adopt;
+	if (st->drill.claim[0] && (core_str_equal(st->drill.claim, c->name) || CORE_MUTANT(1408))) {
+		vm->drill = true;
+		vm->test_task = st->drill.task;
+		st->drill.claim[0] = 0;
+	}
 	/* Higher than any of an earlier VM of this name: a late start of that one must be stale. */
 	vm->generation_last = CORE_MUTANT(27) ? 0 : st->applied_seq + st->forced;
 	core_vm_set(st, vm, CORE_VM_CREATING, core_cause(CORE_WHY_OPERATOR, 0, 0, 0));

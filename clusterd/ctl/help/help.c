@@ -9,7 +9,7 @@
 
 #define WIDTH	       80
 #define TEXT_COLUMN    26
-#define VERB_COLUMN    18
+#define VERB_COLUMN    17
 #define HINT_USAGE_MAX 48
 #define OPTION_LETTERS "abcdefghijklmnopqrstuvwxyz0123456789-"
 
@@ -27,7 +27,8 @@ static const struct {
 } topics[] = {
 	{ "Virtual machines and other workloads",
 	  { "vm", "import", "import-source", "resource", "task" } },
-	{ "Cluster", { "cluster", "node", "quorum", "witness", "fence", "config", "notify" } },
+	{ "Cluster",
+	  { "cluster", "node", "quorum", "witness", "fence", "config", "notify", "drill" } },
 	{ "Storage and networks",
 	  { "volume", "lun", "iscsi", "share", "switch", "network", "host-network", "acl",
 	    "pci-pool" } },
@@ -248,8 +249,8 @@ void ctl_help_overview(const struct ctl_command *commands, unsigned count)
 				 text[0] ? ", " : "", w.noun);
 	}
 	wrap(printf("Without a group:"), VERB_COLUMN, text);
-	printf("\nAdd --help to a group or a verb for details, or --usage for the full syntax.\n"
-	       "--version prints the version. See clusterctl(8).\n");
+	printf("\nAdd --help or --usage to a group or verb. See also --version and "
+	       "clusterctl(8).\n");
 }
 
 static void list_print(const struct ctl_command *commands, unsigned count, int argc, char **argv)

@@ -18,37 +18,12 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "tests/lab/checker/check.h"
-
-#define CHUNK_BYTES (1u << 20)
+#include "drill/stamps/disk.h"
 
 struct acks {
 	struct check_ack *list;
 	size_t count, cap, unreadable;
 };
-
-struct image {
-	int fd;
-	uint8_t *chunk;
-	struct stamp_super super;
-	struct check_slot *slots;
-};
-
-static bool ack_parse(const char *text, struct check_ack *ret_ack)
-{
-	uint64_t generation, mono, wall, ram;
-	uint8_t boot_id[STAMP_ID_BYTES];
-	char boot[33], hash[17];
-	int used = 0;
-
-	if (sscanf(text, "ack %" SCNu64 " %" SCNu64 " %32s %" SCNu64 " %" SCNu64 " %16s %" SCNx64 "%n",
-		   &ret_ack->seq, &generation, boot, &mono, &wall, hash, &ram, &used) != 7)
-		return false;
-	if (strlen(hash) != 16 || !stamp_id_parse(boot, boot_id))
-		return false;
-	ret_ack->hash = strtoull(hash, NULL, 16);
-	return text[used] == '\r' || text[used] == '\n';
-}
 
 static int acks_load(struct acks *acks, const char *path)
 {
@@ -72,107 +47,13 @@ static int acks_load(struct acks *acks, const char *path)
 			acks->list = p;
 			acks->cap = bigger;
 		}
-		if (ack_parse(at, &acks->list[acks->count]))
+		if (stamp_ack_parse(at, &acks->list[acks->count], &(uint64_t){ 0 }))
 			acks->count++;
 		else
 			acks->unreadable++;
 	}
 	free(line);
 	fclose(f);
-	return 0;
-}
-
-static int image_read(struct image *im, uint64_t offset, size_t len_bytes)
-{
-	size_t done = 0;
-
-	while (done < len_bytes) {
-		ssize_t n = pread(im->fd, im->chunk + done, len_bytes - done,
-				  (off_t)(offset + done));
-
-		if (n < 0 && errno == EINTR)
-			continue;
-		if (n < 0)
-			return -errno;
-		if (n == 0)
-			return -ENODATA;
-		done += (size_t)n;
-	}
-	return 0;
-}
-
-static void slot_take(struct check_slot *slot, const uint8_t *bytes)
-{
-	int rc = stamp_decode(bytes, &slot->stamp);
-
-	slot->state = rc == 0 ? CHECK_SLOT_STAMP :
-				(rc == -ENODATA ? CHECK_SLOT_EMPTY : CHECK_SLOT_BAD);
-	slot->hash = rc == 0 ? stamp_hash(bytes) : 0;
-}
-
-/* All slots from 'from' on, so that what the guest wrote behind our back is seen in order. */
-static int slots_load(struct image *im, uint64_t from)
-{
-	const uint64_t per = CHUNK_BYTES / STAMP_BYTES;
-	int rc;
-
-	for (uint64_t at = from - from % 8; at < im->super.slots; at += per) {
-		uint64_t n = im->super.slots - at < per ? im->super.slots - at : per;
-
-		rc = image_read(im, stamp_slot_offset(at), n * STAMP_BYTES);
-		if (rc < 0)
-			return rc;
-		for (uint64_t i = 0; i < n; i++)
-			slot_take(&im->slots[at + i], im->chunk + i * STAMP_BYTES);
-	}
-	return 0;
-}
-
-/*
- * The first slot that was not a stamp although a later one is: the guest may have
- * written it after we looked.  Returns the number of slots if there is none.
- */
-static uint64_t hole_find(const struct image *im)
-{
-	uint64_t hole = im->super.slots, last = 0;
-
-	for (uint64_t i = 0; i < im->super.slots; i++)
-		if (im->slots[i].state != CHECK_SLOT_EMPTY)
-			last = i;
-	for (uint64_t i = 0; i <= last && hole == im->super.slots; i++)
-		if (im->slots[i].state != CHECK_SLOT_STAMP ||
-		    (i && im->slots[i].stamp.seq > im->slots[i - 1].stamp.seq + 1))
-			hole = i ? i - 1 : 0;
-	return hole;
-}
-
-static int image_load(struct image *im, const char *path)
-{
-	uint64_t hole = 0;
-	int rc;
-
-	im->chunk = aligned_alloc(4096, CHUNK_BYTES);
-	im->fd = open(path, O_RDONLY | O_DIRECT | O_CLOEXEC);
-	if (im->fd < 0 && errno == EINVAL)
-		im->fd = open(path, O_RDONLY | O_CLOEXEC);
-	if (im->fd < 0 || !im->chunk)
-		return -errno;
-	rc = image_read(im, 0, STAMP_SUPER_BYTES);
-	if (rc == 0)
-		rc = stamp_super_decode(im->chunk, &im->super);
-	if (rc < 0)
-		return rc;
-	im->slots = calloc(im->super.slots, sizeof(*im->slots));
-	if (!im->slots)
-		return -ENOMEM;
-	for (int look = 0; look < 4 && hole < im->super.slots; look++) {
-		if (look) /* not from a cache of the first look */
-			posix_fadvise(im->fd, 0, 0, POSIX_FADV_DONTNEED);
-		rc = slots_load(im, hole);
-		if (rc < 0)
-			return rc;
-		hole = hole_find(im);
-	}
 	return 0;
 }
 
@@ -198,7 +79,7 @@ static void line_make(const struct check_result *r, bool good, char *out, size_t
 }
 
 static void json_print(const struct check_result *r, bool good, const char *line,
-		       const struct acks *acks, const struct image *im)
+		       const struct acks *acks, const struct stamp_disk *im)
 {
 	size_t n = r->segments_count < CHECK_SEGMENTS ? r->segments_count : CHECK_SEGMENTS;
 
@@ -243,7 +124,7 @@ int main(int argc, char **argv)
 					       { NULL, 0, NULL, 0 } };
 	static struct check_result result;
 	struct acks acks = { 0 };
-	struct image im = { .fd = -1 };
+	struct stamp_disk im;
 	bool json = false, wrong = false, good;
 	unsigned skip = 0, kind;
 	const char *reboots[CHECK_SEGMENTS];
@@ -268,7 +149,7 @@ int main(int argc, char **argv)
 		fprintf(stderr, "usage: stampcheck IMAGE [--acks FILE]... [--reboot BOOT]... [--skip KIND]... [--json]\n");
 		return 2;
 	}
-	rc = image_load(&im, argv[optind]);
+	rc = stamp_disk_read(argv[optind], 0, 0, &im);
 	if (rc < 0) {
 		fprintf(stderr, "stampcheck: %s: %s\n", argv[optind],
 			rc == -EBADMSG	? "no superblock of stamps" :
@@ -287,8 +168,6 @@ int main(int argc, char **argv)
 	else
 		printf("stampcheck: %s\n", line);
 	free(im.slots);
-	free(im.chunk);
 	free(acks.list);
-	close(im.fd);
 	return good ? 0 : 1;
 }

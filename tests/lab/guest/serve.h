@@ -9,7 +9,7 @@
 
 #include <stdint.h>
 
-#include "tests/lab/guest/stamp.h"
+#include "drill/stamps/stamp.h"
 
 struct serve_ack {
 	struct stamp stamp;

@@ -23,10 +23,10 @@
 
 #include "tests/lab/guest/flow.h"
 #include "common/cl_time.h"
-#include "tests/lab/guest/ram.h"
-#include "tests/lab/guest/ring.h"
+#include "drill/stamps/ram.h"
+#include "drill/guest/ring.h"
 #include "tests/lab/guest/serve.h"
-#include "tests/lab/guest/stamp.h"
+#include "drill/stamps/stamp.h"
 #include "vmm/layout.h"
 
 #define GENERATION_LOOK_NS 25000000ull

@@ -2,7 +2,7 @@
 """The SAN's own record of every write, and its judge.
 
 QEMU's blklogwrites lies below LIO, so the record has what the target accepted, in its order, whatever the nodes say. The format
-is that of Linux's dm-log-writes. The judge knows only the test guest's stamps (tests/lab/guest/stamp.h): after the first
+is that of Linux's dm-log-writes. The judge knows only the test guest's stamps (drill/stamps/stamp.h): after the first
 write of a generation no older one writes to that disk, and one generation is one boot.
 """
 import collections

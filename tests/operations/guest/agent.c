@@ -3,7 +3,7 @@
  * A guest that is only an agent. It answers guest-sync-delimited, and any other command with 1.
  * The agent starts only if the first disk begins with "boot", so a test can make a bad backup.
  */
-#include "tests/operations/guest/machine.h"
+#include "drill/guest/machine.h"
 
 #define SECTOR 0x400000u
 #define BOOT   0x746f6f62u

@@ -25,7 +25,7 @@
  *
  * model.py describes the same sector contents and burst positions.
  */
-#include "tests/operations/guest/machine.h"
+#include "drill/guest/machine.h"
 
 #define OUTPUT		0x400000u
 #define WINDOW		0x800000u

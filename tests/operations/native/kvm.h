@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* A stand-in for KVM that runs only the tiny guests (../guest/machine.h). */
+/* A stand-in for KVM that runs only the tiny guests (drill/guest/machine.h). */
 #ifndef TESTS_OPERATIONS_NATIVE_KVM_H
 #define TESTS_OPERATIONS_NATIVE_KVM_H
 

@@ -44,13 +44,14 @@ int main(int argc, char **argv)
 	static const struct {
 		void (*run)(void);
 		int first, last;
-	} bugs[] = {
-		{ data_run, 641, 659 },	   { sites_run, 660, 665 },   { data_run, 666, 669 },
-		{ sites_run, 670, 672 },   { history_run, 673, 677 }, { growth_run, 678, 678 },
-		{ data_run, 679, 680 },	   { history_run, 681, 681 }, { cd_run, 682, 684 },
-		{ arrival_run, 740, 746 }, { data_run, 747, 748 },    { recurring_run, 810, 814 },
-		{ data_run, 795, 795 },	   { chunks_run, 790, 794 },  { exports_run, 815, 817 }
-	};
+	} bugs[] = { { data_run, 641, 659 },	{ sites_run, 660, 665 },
+		     { data_run, 666, 669 },	{ sites_run, 670, 672 },
+		     { history_run, 673, 677 }, { growth_run, 678, 678 },
+		     { data_run, 679, 680 },	{ history_run, 681, 681 },
+		     { cd_run, 682, 684 },	{ arrival_run, 740, 746 },
+		     { data_run, 747, 748 },	{ recurring_run, 810, 814 },
+		     { data_run, 795, 795 },	{ chunks_run, 790, 794 },
+		     { exports_run, 815, 817 }, { drill_run, 1400, 1408 } };
 	const bool brief = getenv("FEWER"); /* the sanitizers' run; the plain one plants the bugs */
 	const unsigned seeds = argc == 3 ? (unsigned)strtoul(argv[2], NULL, 10) : brief ? 4 : 30;
 	int missed = 0;
@@ -58,7 +59,7 @@ int main(int argc, char **argv)
 	if (fails(data_run, seeds) + fails(sites_run, seeds) + fails(history_run, seeds / 4 + 1) +
 	    fails(growth_run, 1) + fails(cd_run, seeds / 4 + 3) + fails(arrival_run, 10 * seeds) +
 	    fails(settle_run, 20 * seeds) + fails(recurring_run, seeds / 4 + 1) +
-	    fails(chunks_run, seeds / 2) + fails(exports_run, seeds))
+	    fails(chunks_run, seeds / 2) + fails(exports_run, seeds) + fails(drill_run, 3 * seeds))
 		return 1;
 	printf("replica: %u seeds, %lu points, %lu failovers\n", seeds, points_checked, failovers);
 	for (size_t i = 0; !brief && i < CL_ARRAY_LEN(bugs); i++)

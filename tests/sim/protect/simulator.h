@@ -17,6 +17,7 @@ void arrival_run(void);
 void cd_run(void);
 void chunks_run(void);
 void data_run(void);
+void drill_run(void);
 void exports_run(void);
 void growth_run(void);
 void history_run(void);

@@ -8,7 +8,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "tests/lab/checker/check.h"
+#include "drill/stamps/check.h"
 
 #define SLOTS 64u
 

@@ -4,8 +4,8 @@
 #include <errno.h>
 #include <string.h>
 
-#include "tests/lab/guest/ram.h"
-#include "tests/lab/guest/stamp.h"
+#include "drill/stamps/ram.h"
+#include "drill/stamps/stamp.h"
 
 static void stamp_coding_test(void)
 {

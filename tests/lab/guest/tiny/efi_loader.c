@@ -5,8 +5,8 @@
  */
 #include <stddef.h>
 
-#include "tests/lab/guest/tiny/boot_info.h"
-#include "tests/operations/guest/machine.h"
+#include "drill/guest/boot_info.h"
+#include "drill/guest/machine.h"
 #include "vmm/layout.h"
 
 #define EFIAPI	      __attribute__((ms_abi))

@@ -6,7 +6,7 @@
 #ifndef LAB_GUEST_TINY_SURVEY_H
 #define LAB_GUEST_TINY_SURVEY_H
 
-#include "tests/lab/guest/tiny/tiny.h"
+#include "drill/guest/tiny.h"
 
 /* Adds to the report the line "@ KIND KEY DATA", with the last two in hexadecimal.
  */

@@ -2,7 +2,7 @@
 /* What the firmware leaves in memory.  ACPI 6.5, 5.2; SMBIOS 3.6, 5.2; Multiboot 0.6.96, 3.3. */
 #include <string.h>
 
-#include "tests/lab/guest/tiny/boot_info.h"
+#include "drill/guest/boot_info.h"
 #include "tests/lab/guest/tiny/survey.h"
 
 #define TABLE_HEADER 36u

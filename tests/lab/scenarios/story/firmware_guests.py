@@ -10,7 +10,7 @@ from pathlib import Path
 from .story import DISK_MIB, SWITCH, VMS, VOLUME
 from .tools import SOURCE, claim, run
 
-TINY = "tests/operations/stamper.bzImage"
+TINY = "drill/drill-guest"
 TOOLS = os.path.join(SOURCE, "tests/lab/guest")
 VMS.update(bios="10.77.3.111", uefi="10.77.3.112", pxe="10.77.3.113", tpm="10.77.3.114")
 
