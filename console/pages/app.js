@@ -5,6 +5,7 @@ import { logout, me, resume } from "/api.js";
 import * as cluster from "/cluster.js";
 import * as create from "/create.js";
 import { h, patch } from "/dom.js";
+import * as drill from "/drill.js";
 import * as events from "/events.js";
 import { span } from "/format.js";
 import * as importing from "/import.js";
@@ -29,14 +30,14 @@ import * as vms from "/vms.js";
 import * as volume from "/volume.js";
 import { button } from "/widgets.js";
 
-const pages = { "": overview, vms, vm, "new-vm": create, import: importing, nodes, node, storage, volume, networks, backups, "backup-files": backupFiles, replicas, resources, tasks, events, cluster, account };
+const pages = { "": overview, vms, vm, "new-vm": create, import: importing, nodes, node, storage, volume, networks, backups, "backup-files": backupFiles, replicas, resources, tasks, events, drill, cluster, account };
 // For a role that is limited to tags.
 const LIMITED_PAGES = ["vms", "vm", "tasks", "events", "account"];
 const permitted = (id) => !me.limited || LIMITED_PAGES.includes(id);
 // A label, its page, and the pages below it.
 const NAVIGATION = [["Overview", ""], ["VMs", "vms", "vm", "new-vm", "import"], ["Nodes", "nodes", "node"], ["Storage", "storage", "volume"],
   ["Networks", "networks"], ["Backups", "backups", "backup-files"], ["Replicas", "replicas"],
-  ["Resources", "resources"], ["Tasks", "tasks"], ["Events", "events"], ["Cluster", "cluster"]];
+  ["Resources", "resources"], ["Tasks", "tasks"], ["Events", "events"], ["Drill", "drill"], ["Cluster", "cluster"]];
 const main = document.getElementById("main"), top = document.getElementById("top"), banner = document.getElementById("banner");
 let why = "", due = false;
 

@@ -94,7 +94,7 @@ export function infoDialog(title, ...content) {
 }
 
 // submit(values, changedKeys) may throw: the dialog then shows the error and keeps the input.
-export function formDialog({ title, words: intro, fields = [], does = "Save", danger, submit }) {
+export function formDialog({ title, words: intro, content, fields = [], does = "Save", danger, submit }) {
   const draft = {}, error = h("p", { class: "error", role: "alert", hidden: true });
   const go = h("button", { type: "submit", class: danger ? "danger" : "primary" }, does);
   const onsubmit = async (event) => {
@@ -109,7 +109,7 @@ export function formDialog({ title, words: intro, fields = [], does = "Save", da
       error.scrollIntoView({ block: "nearest" });
     }
   };
-  const dialog = openDialog(title, intro && h("p", null, intro), h("form", { onsubmit }, fields.map((spec) => field(spec, draft)), error,
+  const dialog = openDialog(title, intro && h("p", null, intro), content, h("form", { onsubmit }, fields.map((spec) => field(spec, draft)), error,
     h("div", { class: "actions" }, button("Cancel", () => dialog.close()), go)));
 }
 

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 // The whole cluster: what needs somebody, what protects it, and all that is in it.
 import { h } from "/dom.js";
+import { changedWords } from "/drill.js";
 import { bytes, count, list, span, stateWords, tone, unreachableSince } from "/format.js";
 import { nodeTable } from "/nodes.js";
 import { isShutDown } from "/site.js";
@@ -31,6 +32,10 @@ export function concerns(s) {
   if (s.disarmed?.by === "power-failure") add("warn", h("a", { href: "#/cluster" }, "Cluster"), "shut down for a power failure; the VMs start when the UPS has line power and is charged");
   else if (isShutDown(s)) add("warn", h("a", { href: "#/cluster" }, "Cluster"), "shut down; choose Start cluster when the nodes and the storage are on");
   else if (s.disarmed) add("warn", "Disarmed", `${s.disarmed.by} disabled automatic starts, migrations and fencing`);
+  const drill = h("a", { href: "#/drill" }, "Drill");
+  if (s.drill?.state === "running") add("busy", drill, s.drill.current?.asks ? `waits for you: ${s.drill.current.asks}` : "is running");
+  else if (s.drill?.failed_steps.length) add("bad", drill, `has failed in ${list(s.drill.failed_steps)}`);
+  else if (s.drill?.changed.length) add("warn", drill, `changed since the last drill: ${changedWords(s.drill)}`);
   if (s.rekey) add("busy", "Keys", `key rotation is waiting for ${list(s.rekey.awaited)}`);
   for (const n of s.nodes) {
     if (tone("node", n) !== "good") add(tone("node", n) === "off" ? "warn" : tone("node", n), link("node", n.name), `${n.state}: ${n.reason}`);

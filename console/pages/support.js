@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 // Downloads the support report of the whole cluster.
 import { ask } from "/api.js";
+import { fileSave } from "/download.js";
 import { button, notice } from "/widgets.js";
 
-const POLL_MS = 2000, KEPT_MS = 60000;
+const POLL_MS = 2000;
 let running = false;
 
 async function download(cluster) {
@@ -17,14 +18,11 @@ async function download(cluster) {
     parts.push(Uint8Array.from(reply.data?.match(/../g) ?? [], (pair) => parseInt(pair, 16)));
     offset += parts.at(-1).length;
   }
-  const href = URL.createObjectURL(new Blob(parts, { type: "application/gzip" }));
-  Object.assign(document.createElement("a"), { href, download: `holdfast-${cluster}.tar.gz` }).click();
-  setTimeout(() => URL.revokeObjectURL(href), KEPT_MS);
+  fileSave(`holdfast-${cluster}.tar.gz`, parts);
 }
 
-export const reportButton = (s) => button("Download support report", async () => {
+export const reportButton = (s) => button("Download support report", () => {
   if (running) return;
   running = true;
-  await download(s.cluster).catch((e) => notice(`Support report: ${e.message}`, "bad"));
-  running = false;
+  download(s.cluster).catch((e) => notice(`Support report: ${e.message}`, "bad")).finally(() => { running = false; });
 });

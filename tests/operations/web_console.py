@@ -23,7 +23,7 @@ from operations import MACHINE
 sys.path.append(os.path.join(os.path.dirname(os.path.abspath(__file__)), "../cluster"))
 import console_setup  # noqa: E402
 
-PARTS = ("log_in", "merge_forms", "from_iso", "windows", "from_cloud_image", "disk_forms",
+PARTS = ("log_in", "drill", "merge_forms", "from_iso", "windows", "from_cloud_image", "disk_forms",
          "pending_forms",
          "checkpoint_forms", "vm_forms", "task_forms", "fault_tolerance", "file_forms",
          "volume_forms", "cluster_forms", "witness_forms", "protection", "operator")

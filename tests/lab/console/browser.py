@@ -19,6 +19,7 @@ from selenium.webdriver.common.by import By
 from selenium.webdriver.common.keys import Keys
 
 import browser_access
+import browser_drill
 import browser_import
 import browser_manage
 import browser_outage
@@ -346,7 +347,7 @@ def stale(p):
 
 
 PARTS = [wrong_password, log_in, look, keyboard, create, migrate, drain, serial, cut, showcase, viewer, stale, *browser_manage.PARTS, *browser_storage.PARTS, *browser_protect.PARTS,
-         *browser_access.PARTS, *browser_import.PARTS, *browser_outage.PARTS]
+         *browser_access.PARTS, *browser_import.PARTS, *browser_outage.PARTS, *browser_drill.PARTS]
 
 
 def play(p, part):
