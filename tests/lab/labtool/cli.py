@@ -21,7 +21,7 @@ from .config import (HERE, IQN, MAX_LUNS, MAX_NODES, NETS, SOURCE, SWITCHES, Lab
 
 STAGE = os.environ.get("LAB_STAGE") or os.path.join(SOURCE, "build", "lab", "stage")
 ONLY_VIRTUAL = {"pause", "unpause", "power-button", "grow-lun", "console", "deploy"}
-ONLY_NAMESPACES = {"stall-io"}
+ONLY_NAMESPACES = {"stall-io", "array"}
 
 
 def hardware(state):
@@ -505,6 +505,11 @@ def cmd_stall_io(lab, args):
     return 0
 
 
+def cmd_array(lab, args):
+    rack.call(lab, "array", args.fault)
+    return 0
+
+
 def cmd_console(lab, args):
     state = lab.load()
     check_machine(state, args.machine)
@@ -630,6 +635,9 @@ def parser():
     c.add_argument("rate", type=ranged(0, 1 << 40))
     c = add("stall-io", cmd_stall_io, "hold a node's requests to all LUNs", True)
     c.add_argument("how", choices=["on", "off"])
+    c = add("array", cmd_array, "give the array a defect")
+    c.add_argument("fault", choices=["sound", "ignores-abort", "serves-all", "ignores-flushes",
+                                     "loses-cache"])
     c = add("console", cmd_console, "attach to the serial console (Ctrl-] leaves)", True)
     c.add_argument("--log", action="store_true", help="print what it has shown so far instead")
     c = add("deploy", cmd_deploy, "install staged Holdfast files in all running nodes, and in "

@@ -74,6 +74,16 @@ class Rack(backend.Native):
     def slow_lun(self, lun, rate):
         self.blockfs.behave(lun - 1, rate=rate)
 
+    def array(self, fault):
+        if fault == "ignores-flushes":
+            for lun in range(backend.LUNS):
+                self.blockfs.cache_enable(lun)
+        elif fault == "loses-cache":
+            for lun in range(backend.LUNS):
+                self.blockfs.cache_lose(lun, 1)
+        else:
+            self.blockfs.send("#", ("sound", "ignores-abort", "serves-all").index(fault))
+
     def close(self):
         self.luns_set("up")
         for node in list(self.running):

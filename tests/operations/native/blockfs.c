@@ -13,6 +13,7 @@
  * "? LUN" is answered with the bytes read, written and zeroed, and the number of requests.
  * "? LUN stall" is answered with the ns of the longest request since the last such question.
  * "! LUN WRITE-SAME REFUSES RATE" sets the members of struct behavior.
+ * "# FENCING" sets how all LUNs treat a node without a key (enum fencing).
  * "% LUN" gives the LUN a volatile write cache.
  * "% LUN SEED" cuts the cache's power, and is answered with the number of writes that were lost.
  *
@@ -45,6 +46,7 @@
 #define INODE_FIRST 2u
 #define SECTOR	    512u
 #define LOG_DISCARD 4u
+#define STAMP_MAGIC "Hfstmsp1"
 
 struct segment {
 	uint64_t len_bytes, lower, offset;
@@ -66,6 +68,18 @@ enum action { CHECK, READ, WRITE, ZERO, FLUSH };
 enum write_same { HONEST, NOTHING, HEAD, TAIL, ENDS };
 
 enum refuses { NO_WRITES, NEW_BLOCKS, ALL_WRITES };
+
+/*
+ * LATE: a guest's write is still under way at the fence, and lands after the writes of the guest's
+ * successor.  LIO lets that happen without a LUN reset (tests/contract/pr_held.c).
+ */
+static enum fencing { REFUSES, LATE, SERVES } fencing;
+
+static struct {
+	const struct device *lun; /* NULL: no write is under way */
+	uint64_t offset;
+	char data[SECTOR];
+} late;
 
 struct behavior {
 	enum write_same write_same;
@@ -190,10 +204,27 @@ static int array_io(const struct device *device, enum action action, uint64_t of
 	return rc;
 }
 
+static void late_keep(const struct device *disk, uint64_t offset, const char *data)
+{
+	late.lun = &devices[disk->segments[0].lower];
+	late.offset = offset;
+	memcpy(late.data, data, SECTOR);
+}
+
+static void late_land(const struct device *lun, uint64_t offset)
+{
+	if (lun != late.lun || offset != late.offset + 2ul * SECTOR)
+		return;
+	(void)lun_io(lun, WRITE, late.offset, SECTOR, late.data);
+	late.lun = NULL;
+}
+
 /* -EAGAIN: this device or one below it is held. */
 static int device_io(const struct device *device, enum action action, uint64_t offset,
 		     uint64_t len_bytes, char *data)
 {
+	if (device->fd && action == WRITE)
+		late_land(device, offset);
 	if (device->fd)
 		return array_io(device, action, offset, len_bytes, data);
 	if (device == &devices[ZERO_DEVICE]) {
@@ -203,8 +234,11 @@ static int device_io(const struct device *device, enum action action, uint64_t o
 	}
 	if (device->held)
 		return -EAGAIN;
-	if (device->target && action != CHECK && !is_allowed(device, action))
+	if (device->target && action != CHECK && fencing != SERVES && !is_allowed(device, action)) {
+		if (fencing == LATE && action == WRITE && !memcmp(data, STAMP_MAGIC, 8))
+			late_keep(device, offset, data);
 		return -EBADE;
+	}
 	for (size_t i = 0; i < device->n_segments && len_bytes; i++) {
 		const struct segment *segment = &device->segments[i];
 		uint64_t n;
@@ -457,6 +491,8 @@ static void serve(struct fuse_session *session)
 				break;
 			if (line[0] == '@')
 				target_connect(line);
+			else if (line[0] == '#')
+				fencing = (enum fencing)strtoul(line + 1, NULL, 10);
 			else if (strchr("?!%", line[0]))
 				lun_command(line);
 			else
