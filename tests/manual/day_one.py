@@ -140,7 +140,7 @@ def main():
         disk = machine.Disk(Path("tests/manual/boot.bin").read_bytes().ljust(8 << 20, b"\1"))
         source = esxi.vm("crm", disks=[disk], nics=["Office"])
         servers.shell("n1", f"printf '%s\\n' {shlex.quote(fixture.PASSWORD)} >{HOME}/esxi-password")
-        values = {"ESXI": ESXI, "FINGERPRINT": esxi.fingerprint, "PORTAL": SAN,
+        values = {"ESXI": ESXI, "FINGERPRINT": esxi.fingerprint, "PORTALS": SAN,
                   "EXPORT": f"{SAN}:/", "UPLINK": "eth3", "ACCOUNT": "alice"}
         values |= {f"SECOND{i}": f"10.77.0.{10 + i}" for i in (1, 2, 3)}
         follow(servers, [c for c in commands

@@ -35,6 +35,7 @@ PAGES_NOT_RUN = {
     **{f"docs/guide/{name}.md": "needs other programs; t-integrations in tests/lab runs that page"
        for name in ("ansible", "certificate", "login", "ups")},
     "docs/guide/connections.md": "needs an array and a NAS; t-connections runs that page",
+    "docs/guide/drill.md": "resets nodes; t-drill and t-drill-servers run that page",
     "docs/guide/iscsi-boot.md": "needs a target; t-iscsi-boot in tests/lab runs that page",
     "docs/guide/vsphere.md": "needs a vCenter; t-vsphere in tests/lab runs that page",
     "docs/guide/debian-upgrade.md": "needs whole hosts; scenarios/upgrade-debian runs that page",
