@@ -8,6 +8,7 @@
 
 #include "clusterd/daemon.h"
 #include "clusterd/host/host.h"
+#include "clusterd/system/sparse.h"
 
 #define MOVES_MAX 16u /* with 16 nodes and 1000 VMs each takes a second */
 #define STAYS_MAX 32u
@@ -123,17 +124,16 @@ static void find_done(struct cd_job *job)
 	struct find *f = (struct find *)job;
 
 	f->done(f->cd, f->arg, f->found);
-	free(f);
+	cd_sparse_free(f, sizeof(*f));
 }
 
 void cd_balance_find(struct cd *cd, const struct core_loads *loads, unsigned seconds, bool all,
 		     void (*done)(struct cd *cd, void *arg, struct cd_balance_found *found), void *arg)
 {
-	struct find *f = calloc(1, sizeof(*f));
+	struct find *f = cd_sparse_new(sizeof(*f));
 
-	if (f)
-		f->found = calloc(1, sizeof(*f->found));
-	if (!f || !f->found)
+	f->found = calloc(1, sizeof(*f->found));
+	if (!f->found)
 		abort();
 	f->job = (struct cd_job){ .run = find_run, .done = find_done };
 	f->cd = cd;

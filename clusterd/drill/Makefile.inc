@@ -2,7 +2,7 @@
 libclusterd_io_a_SOURCES += %D%/disk_check.c %D%/drill.h %D%/drill_keeper.c %D%/drill_options.c %D%/drill_page.c \
 	%D%/drill_report.c %D%/drill_results.c %D%/drill_state.c %D%/inventory.c \
 	clusterd/requests/request_drill.c clusterd/requests/request_drill.h \
-	clusterd/requests/request_drill_worker.c clusterd/system/html.h
+	clusterd/requests/request_drill_worker.c clusterd/system/html.h clusterd/system/sparse.h
 clusterd_ctl_clusterctl_SOURCES += clusterd/ctl/drill/commands.c clusterd/ctl/drill/commands.h \
 	clusterd/ctl/drill/display.c clusterd/ctl/drill/disks.c clusterd/ctl/drill/guests.c \
 	clusterd/ctl/drill/link.c clusterd/ctl/drill/metrics.c clusterd/ctl/drill/order.c \

@@ -22,6 +22,7 @@
 #include "clusterd/core/vm/machine_type.h"
 #include "clusterd/requests/import_disks.h"
 #include "clusterd/system/pki_gnutls.h"
+#include "clusterd/system/sparse.h"
 #include "clusterd/vms/service.h"
 
 #define PART_MS 30000u
@@ -55,7 +56,7 @@ static void import_free(struct import *im)
 	json_decref(im->changes);
 	json_decref(im->warnings);
 	cd_config_free(im->config);
-	free(im);
+	cd_sparse_free(im, sizeof(*im));
 }
 
 static void change(struct import *im, const char *format, ...) __attribute__((format(printf, 2, 3)));
@@ -633,9 +634,7 @@ void cd_request_config_import(struct cd *cd, struct cd_ipc_call *call, const jso
 
 	if (!cd_request_digest(cd, call, request, &digest))
 		return;
-	im = calloc(1, sizeof(*im));
-	if (!im)
-		abort();
+	im = cd_sparse_new(sizeof(*im));
 	im->digest = digest;
 	im->job = (struct cd_job){ .run = import_run, .done = import_done };
 	im->cd = cd;

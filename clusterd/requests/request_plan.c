@@ -19,6 +19,7 @@
 #include "clusterd/corosync/totem_cmap.h"
 #include "clusterd/requests/merge_space.h"
 #include "clusterd/requests/tolerance_view.h"
+#include "clusterd/system/sparse.h"
 #include "clusterd/volumes/csvd.h"
 
 struct ask {
@@ -39,10 +40,8 @@ struct ask {
 static struct ask *ask_new(struct cd *cd, struct cd_ipc_call *call, void (*run)(struct cd_job *job),
 			   void (*done)(struct cd_job *job))
 {
-	struct ask *ask = calloc(1, sizeof(*ask));
+	struct ask *ask = cd_sparse_new(sizeof(*ask));
 
-	if (!ask)
-		abort();
 	ask->job = (struct cd_job){ .run = run, .done = done };
 	ask->cd = cd;
 	ask->call = call;
@@ -339,7 +338,7 @@ static void plan_done(struct cd_job *job)
 	if (plan->err) {
 		json_decref(items);
 		cd_ipc_reply_error(ask->call, plan->reason | -plan->err, "%s", plan->text);
-		free(ask);
+		cd_sparse_free(ask, sizeof(*ask));
 		return;
 	}
 	for (uint16_t i = 0; i < plan->count; i++)
@@ -360,7 +359,7 @@ static void plan_done(struct cd_job *job)
 					  "finished", plan->finished, "end_ms",
 					  (json_int_t)plan->end_ms, "text", plan->text, "items",
 					  items, "paces", paces(&plan->pace)));
-	free(ask);
+	cd_sparse_free(ask, sizeof(*ask));
 }
 
 static void on_estimate(void *arg, json_t *answer)
@@ -478,7 +477,7 @@ static void timing_done(struct cd_job *job)
 	json_object_set_new(reply, "fast_failover", fast_json(&ask->before));
 	json_object_set_new(reply, "refused", name_or_null(text));
 	cd_ipc_reply(ask->call, reply);
-	free(ask);
+	cd_sparse_free(ask, sizeof(*ask));
 }
 
 void cd_request_timing(struct cd *cd, struct cd_ipc_call *call, const json_t *request)
@@ -501,5 +500,5 @@ void cd_request_timing(struct cd *cd, struct cd_ipc_call *call, const json_t *re
 		cd_pool_submit(cd->work, &ask->job);
 		return;
 	}
-	free(ask);
+	cd_sparse_free(ask, sizeof(*ask));
 }

@@ -28,6 +28,7 @@ site_make() {
 	(cd "$BUILD_DIR" && "$LAB_DIR/../package/package.sh" --pack "$W/package") || fail "no package"
 	on_each node_install
 	cluster_make "${NODES[@]}"
+	ctl n1 timing > /dev/null || fail "timing on a node with 1 GiB"
 	mapfile -t LUNS < <(lab status --json | jq -r '.luns[].id')
 	volume_add n1 && volume_add n2 || fail "volume add"
 	on_each fence_device_add
