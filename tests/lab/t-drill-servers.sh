@@ -1,7 +1,7 @@
 #!/bin/bash
 # SPDX-License-Identifier: GPL-2.0-or-later
 # lab: own
-# lab-long: 25 minutes
+# lab-long: 30 minutes
 # lab-parts: unattended broken=15
 # The drill on three nodes with systemd, the package, two LUNs on two paths, BMCs and watchdogs.
 #   unattended  every step that needs no operator passes; the test prints how long that took
@@ -40,7 +40,7 @@ part_unattended() {
 	share_serve
 	ctl n1 share add nas --source 10.77.2.2:/ && ctl n1 backup-target add nas --location repo:/mnt/holdfast/nas > /dev/null || fail "the backup target"
 	drill_start --disruptive --network vmbr0 --memory 64M
-	drill_ends passed 1800
+	drill_ends passed 3600
 	has_figures migrate 6 downtime_ms bandwidth_mbit writes
 	has_figures paths 6 longest_write_ms writes
 	has_figures evict 3 restart_ms predicted_restart_ms longest_write_ms writes

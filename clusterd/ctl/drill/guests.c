@@ -176,10 +176,12 @@ void drill_guests_delete(struct drill *d, bool only_extras)
 	guests_remove(d, guests);
 }
 
+/* Appends the reply to `returns` if the guest has begun to migrate home. */
 static bool resident_ensure(struct drill *d, const json_t *view, const json_t *node,
-			    const json_t *volume)
+			    const json_t *volume, json_t *returns)
 {
-	char name[CL_NAME_MAX], network[CL_NAME_MAX], error[DRILL_ERROR_MAX];
+	char name[CL_NAME_MAX], network[CL_NAME_MAX];
+	json_auto_t *reply = NULL;
 	const char *home = ctl_text(node, "name");
 	struct drill_guest_spec spec = { .node = home,
 					 .volume = ctl_text(volume, "name"),
@@ -201,26 +203,35 @@ static bool resident_ensure(struct drill *d, const json_t *view, const json_t *n
 	}
 	if (ctl_is(guest, "state", "stopped") || ctl_is(guest, "state", "failed"))
 		return start_on(d, ctl_text(guest, "name"), home);
-	return ctl_is(guest, "node", home) ||
-	       drill_change(d,
-			    json_pack("{s:s s:s s:s}", "do", "vm-migrate", "name",
-				      ctl_text(guest, "name"), "to", home),
-			    error) ||
+	if (ctl_is(guest, "node", home))
+		return true;
+	(void)ctl_ask(d->ctl,
+		      json_pack("{s:s s:s s:s}", "do", "vm-migrate", "name",
+				ctl_text(guest, "name"), "to", home),
+		      DRILL_START_MS, &reply);
+	(void)json_array_append(returns, reply);
+	return ctl_flag(reply, "ok") ||
 	       drill_find(d, CORE_FOUND_NOT_READY, "a guest cannot return to node %s: %s", home,
-			  error);
+			  ctl_text(reply, "error"));
 }
 
+/* The guests that have failed over return all at once. */
 bool drill_residents_ensure(struct drill *d)
 {
-	json_auto_t *view = json_incref(d->view);
-	const json_t *node, *volume;
+	json_auto_t *view = json_incref(d->view), *returns = json_array();
+	char error[DRILL_ERROR_MAX] = "";
+	const json_t *node, *volume, *reply;
 
 	EACH (node, view, "nodes")
 		EACH (volume, view, "volumes")
 			if (ctl_is(node, "state", "up") && !ctl_flag(volume, "raw") &&
-			    !resident_ensure(d, view, node, volume))
+			    !resident_ensure(d, view, node, volume, returns))
 				return false;
-	return true;
+	for (size_t i = 0; !error[0] && (reply = json_array_get(returns, i)); i++)
+		(void)ctl_job_quiet(d->ctl, ctl_number(reply, "job"), error, sizeof(error));
+	drill_look(d);
+	return !error[0] ||
+	       drill_find(d, CORE_FOUND_NOT_READY, "a guest cannot return to its node: %s", error);
 }
 
 /* A guest that has not written since the last look, or NULL.  Notes this look in `seen`. */
