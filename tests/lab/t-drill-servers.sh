@@ -52,13 +52,13 @@ part_unattended() {
 	grep -q "QEMU.*NIC.*LIO-ORG.*Software Watchdog" "$BUILD_DIR/drill.html" || fail "the report does not name the hardware"
 }
 
+uplink_free() { on "$1" sh -ec 'rm -f /etc/systemd/network/eth3.* /etc/systemd/network/vmbr0.*; networkctl reload; ip link delete vmbr0'; }
 vlan_drop() {  # vlan_drop NODE VLAN: the node's switch port lacks the VLAN
 	ip netns exec "$(lab netns)" nft "add table bridge trunk; add chain bridge trunk ports { type filter hook forward priority 0; };
 		add rule bridge trunk ports iifname $1-vm vlan id $2 drop; add rule bridge trunk ports oifname $1-vm vlan id $2 drop" || fail nft
 }
 
 part_broken() {
-	local node
 	on n1 sh -c 'echo "options softdog soft_noboot=1" > /etc/modprobe.d/dead.conf; sync' || fail "softdog"
 	lab power-off n1 && lab power-on n1 --without aes || fail "power cycle"
 	wait_for 600 "n1 is back" all_up 3 n2
@@ -76,8 +76,9 @@ part_broken() {
 	mentions "n2 NIC eth2" "$(details cable)"
 
 	say "a missing VLAN"
-	for node in n1 n2 n3; do on $node ip link set eth3 nomaster; done
-	ctl n1 switch create lan --uplinks eth3 && ctl n1 network create office --switch lan --vlan 20 &&
+	on_each uplink_free
+	wait_for 60 "the switch is created" ctl n1 switch create lan --uplinks eth3
+	ctl n1 network create office --switch lan --vlan 20 &&
 		ctl n1 network create dmz --switch lan --vlan 30 || fail "network create"
 	vlan_drop n3 30
 	drill_start --steps network --network office,dmz

@@ -54,6 +54,21 @@ static void failure_name(struct drill *d, const json_t *view, char guests[][CL_N
 		   json_array_size(json_object_get(view, "nodes")) - 1);
 }
 
+/* No guest can be started on a node whose own probes have found the network cut off. */
+static void probes_judge(struct drill *d)
+{
+	json_auto_t *reply = NULL;
+	const json_t *object, *node;
+
+	(void)ctl_ask(d->ctl, ctl_request_new("network-list"), DRILL_START_MS, &reply);
+	EACH (object, reply, "objects")
+		EACH (node, object, "nodes")
+			if (ctl_is(object, "name", d->item.subject) &&
+			    ctl_is(node, "state", "unreachable"))
+				drill_find(d, CORE_FOUND_NO_ANSWER, "node %s: %s",
+					   ctl_text(node, "node"), ctl_text(node, "text"));
+}
+
 static bool guests_start(struct drill *d, const json_t *view, char guests[][CL_NAME_MAX],
 			 unsigned *ret_members)
 {
@@ -84,8 +99,10 @@ static void run(struct drill *d)
 			   "");
 		return;
 	}
-	if (!guests_start(d, view, guests, &members))
+	if (!guests_start(d, view, guests, &members)) {
+		probes_judge(d);
 		return;
+	}
 	drill_disks_judge(d);
 	EACH (node, view, "nodes") {
 		const json_int_t id = ctl_number(node, "id");
