@@ -16,23 +16,22 @@
 struct cd;
 
 /* drill_keeper.c */
-/* A CORE_CMD_DRILL of this node; free() it. */
-struct core_command *cd_drill_command(const struct cd *cd, enum core_drill_action action);
 /* From the timer. */
 void cd_drill_keep(struct cd *cd);
 /* Blocks.  The answer to the question "drill". */
 json_t *cd_drill_journal(void);
 
 /* drill_options.c */
+/* A CORE_CMD_DRILL of this node; free() it. */
+struct core_command *cd_drill_command(const struct cd *cd, enum core_drill_action action);
 /* 0, or -errno with one line in error.  Leaves `occupied` empty. */
 int cd_drill_options_read(const struct core_state *st, const json_t *request,
 			  struct core_drill_options *ret, char *error, size_t cap_bytes);
-json_t *cd_drill_options_json(const struct core_drill_options *options);
 /* Blocks.  Whether the directory has a file that is not the cluster's own, or cannot be read. */
 bool cd_drill_directory_is_occupied(int fd);
 
 /* drill_results.c */
-json_t *cd_drill_step_names(unsigned steps);
+json_t *cd_drill_options_json(const struct core_drill_options *options);
 /* The member "drill" of `status`. */
 json_t *cd_drill_summary(const struct core_state *st);
 /* The same with all steps and their newest results. */

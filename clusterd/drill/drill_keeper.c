@@ -32,19 +32,6 @@ static struct keeper {
 	uint64_t pass_ms, firmware_ms, schedule_ms, task;
 } keeper;
 
-struct core_command *cd_drill_command(const struct cd *cd, enum core_drill_action action)
-{
-	struct core_command *cmd = calloc(1, sizeof(*cmd));
-
-	if (!cmd)
-		abort();
-	cmd->kind = CORE_CMD_DRILL;
-	cmd->level = action;
-	cmd->node = (uint8_t)cd->self->id;
-	memcpy(cmd->name, cd_state(cd)->name, sizeof(cmd->name));
-	return cmd;
-}
-
 json_t *cd_drill_journal(void)
 {
 	struct cd_measured downtime;

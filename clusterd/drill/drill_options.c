@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* The options of `drill run` and `drill schedule`. */
+/* The drill's command, and the options of `drill run` and `drill schedule`. */
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
@@ -9,7 +9,9 @@
 #include <unistd.h>
 
 #include "clusterd/core/network/syntax.h"
+#include "clusterd/daemon.h"
 #include "clusterd/drill/drill.h"
+#include "clusterd/host/host.h"
 #include "clusterd/system/check.h"
 #include "clusterd/system/field.h"
 
@@ -18,6 +20,19 @@
 #define DEPTH_MAX	   16u
 
 #define FAIL(code, ...) cd_check_fail(error, cap_bytes, code, __VA_ARGS__)
+
+struct core_command *cd_drill_command(const struct cd *cd, enum core_drill_action action)
+{
+	struct core_command *cmd = calloc(1, sizeof(*cmd));
+
+	if (!cmd)
+		abort();
+	cmd->kind = CORE_CMD_DRILL;
+	cmd->level = action;
+	cmd->node = (uint8_t)cd->self->id;
+	memcpy(cmd->name, cd_state(cd)->name, sizeof(cmd->name));
+	return cmd;
+}
 
 static int steps_read(const char *list, struct core_drill_options *ret, char *error,
 		      size_t cap_bytes)
@@ -121,13 +136,6 @@ int cd_drill_options_read(const struct core_state *st, const json_t *request,
 	}
 	ret->steps |= 1u << CORE_DRILL_CHECKER;
 	return 0;
-}
-
-json_t *cd_drill_options_json(const struct core_drill_options *options)
-{
-	return json_pack("{s:o s:s s:s s:i}", "steps", cd_drill_step_names(options->steps),
-			 "network", options->networks, "target", options->target, "memory_mib",
-			 (int)options->memory_mib);
 }
 
 static bool is_own(const char *name, unsigned depth)

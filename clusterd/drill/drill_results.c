@@ -4,7 +4,7 @@
 
 static const char *const result_names[] = { "pass", "fail", "not-tested" };
 
-json_t *cd_drill_step_names(unsigned steps)
+static json_t *step_names(unsigned steps)
 {
 	json_t *names = json_array();
 
@@ -12,6 +12,13 @@ json_t *cd_drill_step_names(unsigned steps)
 		if (steps >> step & 1)
 			json_array_append_new(names, json_string(core_drill_step(step)->name));
 	return names;
+}
+
+json_t *cd_drill_options_json(const struct core_drill_options *options)
+{
+	return json_pack("{s:o s:s s:s s:i}", "steps", step_names(options->steps), "network",
+			 options->networks, "target", options->target, "memory_mib",
+			 (int)options->memory_mib);
 }
 
 static json_t *time_json(uint64_t ms)
@@ -93,11 +100,10 @@ json_t *cd_drill_summary(const struct core_state *st)
 			 d->state == CORE_DRILL_RUNNING && d->cancel, "started_ms",
 			 time_json(d->started_ms), "ended_ms", time_json(d->ended_ms), "current",
 			 current_json(st), "results", results, "passed_ms", time_json(d->passed_ms),
-			 "passed_steps", cd_drill_step_names(d->passed_steps), "passes", passes,
-			 "failed_steps", cd_drill_step_names(failed), "changed",
-			 changes_json(st, CORE_DRILL_ALL), "outdated_steps",
-			 cd_drill_step_names(outdated), "schedule",
-			 d->schedule[0] ? d->schedule : NULL);
+			 "passed_steps", step_names(d->passed_steps), "passes", passes,
+			 "failed_steps", step_names(failed), "changed",
+			 changes_json(st, CORE_DRILL_ALL), "outdated_steps", step_names(outdated),
+			 "schedule", d->schedule[0] ? d->schedule : NULL);
 }
 
 static json_t *item_json(const struct core_drill_item *item)

@@ -14,8 +14,10 @@
  * fuzz-sources: clusterd/protect/routine_times.c clusterd/protect/upkeep_schedule.c clusterd/protect/sheet.c clusterd/system/secret_pieces.c clusterd/worker/guest_files.c
  * fuzz-sources: clusterd/requests/access clusterd/access/rights.c clusterd/access/sessions.c clusterd/access/totp_gnutls.c clusterd/access/certificate_gnutls.c
  * fuzz-sources: common/cl_boot.c common/cl_log_cut.c clusterd/requests/saved_import.c
+ * fuzz-sources: clusterd/requests/request_drill*.c clusterd/drill/drill_options.c clusterd/drill/drill_page.c clusterd/drill/drill_re*.c clusterd/drill/drill_state.c
  * fuzz-flags: -ljansson -lgnutls
  */
+#include "clusterd/admission/secrets.h"
 #include "clusterd/access/audit_log.h"
 #include "clusterd/access/tokens.h"
 #include "clusterd/connections/connections.h"
@@ -31,6 +33,7 @@
 #include "clusterd/balance/others.h"
 #include "clusterd/balance/usages.h"
 #include "clusterd/daemon.h"
+#include "clusterd/drill/drill.h"
 #include "clusterd/requests/merge_space.h"
 #include "clusterd/requests/request.h"
 #include "clusterd/requests/scratch.h"
@@ -388,6 +391,33 @@ struct cd_others *cd_others_new(const struct cd *d, core_nodes which, const char
 }
 
 void cd_others_read(struct cd_others *others, unsigned timeout_ms, json_t *answers, json_t *silent)
+{
+}
+
+json_t *cd_inventory_luns(const struct core_state *st)
+{
+	return json_array();
+}
+
+json_t *cd_inventory_read(const char *root, const char *node, const json_t *luns)
+{
+	return json_pack("{s:s}", "node", node);
+}
+
+bool cd_secrets_ensure(const struct core_device_config *config, const char addresses[CL_NODES_MAX + 1][CORE_ADDRESS_MAX],
+		       char error[FENCING_LINE_MAX])
+{
+	return true;
+}
+
+void fencing_off(const struct fencing_way *way, const struct fencing_device *devices, unsigned n, const char *node,
+		 struct fencing_result *ret)
+{
+	abort(); /* only with a drill's order */
+}
+
+void fencing_on(const struct fencing_way *way, const struct fencing_device *devices, unsigned n, const char *node,
+		struct fencing_result *ret)
 {
 }
 

@@ -47,6 +47,9 @@ AROUND = {
     r"vm console ": r"printf '\035' | %s",
     r"vm display ": "mkfifo port; %s &> port &\nexec < port; grep -m 1 127.0.0.1:; kill $!",
     r"vm stop dc$": "%s --force",  # under UEFI, no guest runs that could shut down
+    # The cluster then merges a checkpoint, which the reader of the next page would not overtake.
+    r"backup-export stop": "%s\nwhile clusterctl vm checkpoint list web --json | "
+                           "jq -e '.checkpoints != []'; do sleep 0.1; done",
     r"volume-upload": "set +o pipefail; %s\ncmp debian.iso /clusterstorage/vol1/iso/debian.iso",
 }
 VMX = b"""config.version = "8"

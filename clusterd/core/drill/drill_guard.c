@@ -27,8 +27,8 @@ static void workloads_check(const struct core_state *st, struct core_answer *ans
 			CORE_REFUSE(ans, IN_USE, "resource ", s->config.name, " is started");
 	for (const struct core_job *task = st->jobs; task < st->jobs + st->job_count; task++)
 		if (task->state == CORE_JOB_RUNNING && task->work && task->work != CORE_WORK_DRILL)
-			CORE_REFUSE(ans, BUSY, "the task ", core_task_command_name(task), " ",
-				    task->name, " is running");
+			CORE_REFUSE(ans, BUSY, "a task for ", task->name,
+				    " is running; see `clusterctl task list`");
 }
 
 static void volumes_check(const struct core_state *st, const struct core_drill_options *options,

@@ -3,9 +3,12 @@
  * What a drill can find: CORE_FINDING(ID, result, cause, remedy).  Append only.  A finding with the
  * result PASS is a remark.  These texts name nothing of a site, so a shared report keeps them.
  */
+#ifndef CORE_FINDING
+#define CORE_FINDING(...)
+#endif
 /* clang-format off */
 CORE_FINDING(NONE, PASS, "", "")
-CORE_FINDING(OLDER_PROCESSOR, PASS, "The destination has an older processor",
+CORE_FINDING(OLDER_PROCESSOR, PASS, "The destination has an older host CPU",
 	"VMs with --cpu host, or that started before the node joined, cannot migrate live to it. "
 	"Keep the default --cpu cluster, and restart those VMs once")
 CORE_FINDING(SLOW_RESTART, PASS, "The restart took much longer than predicted",
@@ -46,12 +49,12 @@ CORE_FINDING(LATE_WRITE, FAIL,
 	"The array carried out a write of the evicted node after PREEMPT AND ABORT and the LUN reset",
 	"Do not run VMs on this array. Ask its vendor for firmware that aborts a preempted "
 	"initiator's commands")
-CORE_FINDING(VICTIM_ACCEPTED, FAIL, "The array serves a node whose reservation key was removed",
+CORE_FINDING(VICTIM_ACCEPTED, FAIL, "The array serves a node whose PR key was removed",
 	"Do not run VMs on this array until it enforces SCSI-3 persistent reservations on every port")
 CORE_FINDING(WRITES_LOST, FAIL, "The storage lost writes that it had confirmed as flushed",
 	"Turn on the array's cache mirroring and battery backup, or turn its write cache off. "
 	"On ZFS, do not use sync=disabled")
-CORE_FINDING(KEYS_FORGOTTEN, FAIL, "The array forgot its reservation keys, which restarts all VMs",
+CORE_FINDING(KEYS_FORGOTTEN, FAIL, "The array forgot its PR keys, which restarts all VMs",
 	"Ask the vendor for firmware that keeps persistent reservations (APTPL) across resets and "
 	"controller failovers")
 CORE_FINDING(DATA_CHANGED, FAIL, "A guest read other data than it had written",
@@ -77,7 +80,7 @@ CORE_FINDING(NO_ANSWER, FAIL, "Guests on different nodes do not reach each other
 	"switches, and allow several MAC addresses on each port")
 CORE_FINDING(MIGRATION_FAILED, FAIL, "The live migration failed",
 	"Check the migration network and its firewall with `clusterctl validate`. "
-	"VMs cannot migrate live between processors of different vendors")
+	"VMs cannot migrate live between host CPUs of different vendors")
 CORE_FINDING(BACKUP_FAILED, FAIL, "The backup or its restore failed",
 	"Check that every node can write to the target")
 CORE_FINDING(BACKUP_DIFFERS, FAIL, "The restored disk lacks data that the backup should have",
@@ -87,7 +90,7 @@ CORE_FINDING(NO_PATH_FAILOVER, FAIL, "The guests did not continue on another pat
 	"See what `clusterctl validate` says about the LUN's path failover")
 CORE_FINDING(PATH_NOT_BACK, FAIL, "The path was not used again after its return",
 	"See `clusterctl lun list --paths`")
-CORE_FINDING(NOT_FENCED, FAIL, "The hung node kept its reservation key", "See `clusterctl why node`")
+CORE_FINDING(NOT_FENCED, FAIL, "The hung node kept its PR key", "See `clusterctl why node`")
 CORE_FINDING(WRONG_MACHINE, FAIL, "The node's fence device switches another machine",
 	"Correct the BMC's address or the plug: remove the fence device and add it again")
 CORE_FINDING(POWER_FAILED, FAIL, "The fence device could not switch the power",

@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* The drill's steps in their order: CORE_DRILL_STEP(ID, name, what it does, risk).  Append only. */
+#ifndef CORE_DRILL_STEP
+#define CORE_DRILL_STEP(...)
+#endif
 /* clang-format off */
 CORE_DRILL_STEP(CHECKER, "checker",
 	"Plants a lost write and a second writer on a guest's disk; the checker must find both",

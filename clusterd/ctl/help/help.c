@@ -249,7 +249,7 @@ void ctl_help_overview(const struct ctl_command *commands, unsigned count)
 				 text[0] ? ", " : "", w.noun);
 	}
 	wrap(printf("Without a group:"), VERB_COLUMN, text);
-	printf("\nAdd --help or --usage to a group or verb. See also --version and "
+	printf("Add --help or --usage to a group or verb. See also --version and "
 	       "clusterctl(8).\n");
 }
 

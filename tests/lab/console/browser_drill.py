@@ -9,7 +9,7 @@ from browser_manage import closed, fill
 
 def ends(p, state):
     p.until(f"the drill is {state}", lambda: p.api("drill-show")["state"] == state, 300)
-    p.says(f"{state} started")
+    p.until(f"the page says {state}", lambda: state in p.texts("dd .state"))
 
 
 def download(p, label, name):

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* What changes something: a mistake here lets a viewer act, or hides an act from the audit. */
+#include "clusterd/core/network/syntax.h"
 #include "clusterd/requests/verb_class.h"
 #include "tests/unit/unit.h"
 
@@ -59,7 +60,8 @@ static void test_routine(void)
 	const struct cd_verb *verb;
 
 	for (unsigned i = 0; (verb = cd_verb_at(i)); i++)
-		CU_ASSERT_EQUAL(cd_verb_is_routine(verb, report), !strcmp(verb->name, "protect-vm") || !strcmp(verb->name, "protect-act"));
+		CU_ASSERT_EQUAL(cd_verb_is_routine(verb, report),
+				core_list_has("protect-vm protect-act drill-state drill-act drill-journal drill-check", verb->name));
 	CU_ASSERT_FALSE(cd_verb_is_routine(cd_verb_find("protect-act"), leave));
 }
 
