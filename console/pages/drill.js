@@ -27,12 +27,16 @@ const checked = (values, prefix) => Object.keys(values).filter((key) => key.star
 // The safe steps are the default, which leaves out those that have nothing to test.
 const optionsOf = (values) => ({ network: checked(values, "network-"), ...(values.steps && values.steps !== "safe" && { steps: values.steps }) });
 
+const inConsoleWords = (text) => text.replace("name it in --idle-volumes", "say so when you choose the steps");
+const refusals = (steps) => [...new Set(steps.map((step) => step.refusal).filter(Boolean))].map((refusal) => h("p", { class: "error" },
+  `${list(steps.filter((step) => step.refusal === refusal).map((step) => step.name))} would be refused: ${inConsoleWords(refusal)}`));
+
 function planConfirm(options, { steps }) {
   const disruptive = steps.some((step) => step.kind !== "safe");
 
   formDialog({ title: "Plan of the drill", does: "Start the drill", danger: disruptive,
-    content: table("Steps", [["Step", (step) => step.name], ["What happens", (step) => step.does, "why"],
-      ["Risk", (step) => [step.risk, step.refusal && h("div", { class: "error" }, `Would be refused: ${step.refusal}`)], "why"]], steps),
+    content: [table("Steps", [["Step", (step) => step.name], ["What happens", (step) => step.does, "why"], ["Risk", (step) => step.risk, "why"]], steps),
+      refusals(steps)],
     fields: disruptive ? [{ key: "consent", label: "I accept these risks", type: "boolean" }] : [],
     submit: async ({ consent }) => {
       if (disruptive && !consent) throw new Error("Accept the risks, or choose the safe steps.");
@@ -72,7 +76,7 @@ const action = (text, run, more) => button(text, () => run().catch((e) => notice
 const question = ({ step, asks }) => section(`Your turn: ${step}`, "question", h("p", null, `${asks}.`), adminActions(
   button("I have done it", () => change("Drill", "drill-continue", {}), { class: "primary" }), button("Skip this step", () => change("Drill", "drill-continue", { skip: true }))));
 
-const explanation = (item) => [item.figures_text, item.cause ? h("div", null, h("strong", null, item.cause), item.details && `: ${item.details}`, `. ${item.remedy}.`)
+const explanation = (item) => [item.figures_text, item.cause ? h("div", null, h("strong", null, item.cause), item.details && `: ${inConsoleWords(item.details)}`, `. ${item.remedy}.`)
   : item.details && h("div", null, item.details)];
 
 const stepView = (step) => section([step.name, " ", badge(...RESULTS[step.result])], `step-${step.name}`,

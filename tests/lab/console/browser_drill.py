@@ -29,7 +29,7 @@ def drill(p):
     p.pick("[name=steps]", "unattended")
     p.shots("drill-dialog")
     p.press("Show the plan", "dialog")
-    p.says("Would be refused: volume vol1")
+    p.says("watchdog would be refused: volume vol1")
     p.shots("drill-plan")
     p.press("Start the drill", "dialog")
     p.says("Accept the risks")

@@ -176,8 +176,9 @@ def vm_forms(p):
     ovf = next(name for name in files(p, "export") if name.endswith(".ovf"))
     wizard(p, "imported", "import", {"file": f"export/{ovf}"}, {"bridge": ""})
     p.until("the memory is the source's", lambda: vm(p, "imported")["memory_mib"] == 128)
-    p.until("all tasks but the cancelled merge are done", lambda: [
-        (t["command"], t["name"]) for t in p.api("task-list")["tasks"] if t["state"] != "done"]
+    p.until("all tasks but the cancelled merge and the skipped drill are done", lambda: [
+        (t["command"], t["name"]) for t in p.api("task-list")["tasks"]
+        if t["state"] != "done" and t["command"] != "drill"]
         == [("vm-checkpoint-delete", "merging")])
 
 

@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* What changes something: a mistake here lets a viewer act, or hides an act from the audit. */
-#include "clusterd/core/network/syntax.h"
 #include "clusterd/requests/verb_class.h"
 #include "tests/unit/unit.h"
 
@@ -61,7 +60,9 @@ static void test_routine(void)
 
 	for (unsigned i = 0; (verb = cd_verb_at(i)); i++)
 		CU_ASSERT_EQUAL(cd_verb_is_routine(verb, report),
-				core_list_has("protect-vm protect-act drill-state drill-act drill-journal drill-check", verb->name));
+				!strcmp(verb->name, "protect-vm") || !strcmp(verb->name, "protect-act") ||
+				!strcmp(verb->name, "drill-state") || !strcmp(verb->name, "drill-act") ||
+				!strcmp(verb->name, "drill-journal") || !strcmp(verb->name, "drill-check"));
 	CU_ASSERT_FALSE(cd_verb_is_routine(cd_verb_find("protect-act"), leave));
 }
 
