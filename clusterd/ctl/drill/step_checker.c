@@ -26,16 +26,19 @@ static uint64_t newest_ack(const struct drill *d, const char *name)
 	return (uint64_t)ctl_number(drill_guest_record(d, drill_guest(d, name)), "seq");
 }
 
-/* The volume's owner releases a disk a moment after its VM has stopped. */
-static int disk_open(struct drill *d, const char *path)
+/* The volume's owner refuses writes until a moment after the VM has stopped. */
+static void stamp_put(struct drill *d, const char *path, const uint8_t *bytes, uint64_t offset)
 {
 	const long end_ms = ctl_now_ms() + DRILL_START_MS;
-	int fd;
+	int rc;
 
-	while ((fd = open(path, O_RDWR | O_DSYNC | O_CLOEXEC)) < 0 && errno == ETXTBSY &&
-	       drill_wait(d, end_ms))
-		continue;
-	return fd;
+	do {
+		CL_CLEANUP_CLOSE int fd = open(path, O_WRONLY | O_DSYNC | O_CLOEXEC);
+
+		rc = fd < 0 ? -errno : cl_write_at(fd, bytes, STAMP_BYTES, offset);
+	} while (rc == -ETXTBSY && drill_wait(d, end_ms));
+	if (rc < 0)
+		drill_find(d, CORE_FOUND_UNREADABLE, "%s: %s", path, strerror(-rc));
 }
 
 /* Replaces the stamp by zeros, or by that of a rival, and puts it back after the check. */
@@ -48,7 +51,7 @@ static void fault_plant(struct drill *d, const char *name, uint64_t seq, enum co
 	struct stamp stamp;
 
 	drill_disk_path(drill_guest(d, name), path, sizeof(path));
-	fd = disk_open(d, path);
+	fd = open(path, O_RDONLY | O_CLOEXEC);
 	if (fd < 0 || cl_read_at(fd, original, STAMP_BYTES, offset) < 0 ||
 	    stamp_decode(original, &stamp) < 0) {
 		drill_find(d, CORE_FOUND_UNREADABLE, "%s: %m", path);
@@ -57,12 +60,11 @@ static void fault_plant(struct drill *d, const char *name, uint64_t seq, enum co
 	stamp.wall_ns++;
 	if (expected == CORE_FOUND_TWO_WRITERS)
 		stamp_encode(&stamp, planted);
-	if (cl_write_at(fd, planted, STAMP_BYTES, offset) < 0)
-		drill_find(d, CORE_FOUND_UNREADABLE, "%s: %m", path);
+	stamp_put(d, path, planted, offset);
 	if (disk_finding(d, name) != expected)
 		drill_find(d, CORE_FOUND_CHECKER_BLIND, "expected %s",
 			   core_finding(expected)->code);
-	(void)cl_write_at(fd, original, STAMP_BYTES, offset);
+	stamp_put(d, path, original, offset);
 }
 
 static bool guest_write(struct drill *d, char name[CL_NAME_MAX])
