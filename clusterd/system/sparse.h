@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Zeroed memory of which little is ever touched.  A core_state spans over 500 MiB, and Linux refuses
- * a calloc() that exceeds the node's memory, however little of it is used.
+ * Zeroed memory of which little is ever touched.  A core_state spans over 500 MiB, and Linux
+ * refuses a calloc() that exceeds the node's memory, however little of it is used.
  */
 #ifndef CD_SPARSE_H
 #define CD_SPARSE_H

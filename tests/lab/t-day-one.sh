@@ -1,7 +1,7 @@
 #!/bin/bash
 # SPDX-License-Identifier: GPL-2.0-or-later
 # lab: own
-# lab-long: 15 minutes, and a build of the packages
+# lab-long: 20 minutes, and a build of the packages
 # The guide's page from three servers with Debian 13 to an imported, backed-up VM (tests/manual/README.md).
 . "$(dirname "$0")/lib.sh"
 manual=$(realpath "$LAB_DIR/../manual")

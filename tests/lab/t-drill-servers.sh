@@ -62,11 +62,13 @@ part_broken() {
 	on n1 sh -c 'echo "options softdog soft_noboot=1" > /etc/modprobe.d/dead.conf; sync' || fail "softdog"
 	lab power-off n1 && lab power-on n1 --without aes || fail "power cycle"
 	wait_for 600 "n1 is back" all_up 3 n2
-	drill_start --disruptive --steps migrate,watchdog --memory 64M
-	wait_for 900 "the watchdog of n1 is being tested" has_event n2 DRILL_DISRUPTS
+	drill_start --disruptive --steps migrate,paths,watchdog --memory 64M
+	wait_for 1200 "the watchdog of n1 is being tested" eval 'ctl n2 events | grep "begins its step watchdog"'
 	ctl n2 drill cancel || fail "drill cancel"
 	drill_ends failed 900
 	is 2 "$(details migrate | grep -c "node n1 lacks.*aes")" "the migrations to the older processor are remarked on"
+	has_figures paths 6 longest_write_ms writes
+	say "the step paths took $(jq '[.steps[] | select(.name == "migrate" or .name == "paths") | .items[-1].ts_ms] | (.[1] - .[0]) / 1000 | floor' "$W/shown") s"
 	is "n1:WATCHDOG_DEAD n2:CANCELLED n3:CANCELLED" "$(findings watchdog)" "the watchdogs"
 
 	drill_start --disruptive --steps cable

@@ -106,17 +106,18 @@ def follow(servers, commands, values):
             passed = reader.succeeds(command._replace(node=node, text=text))
             print(f"{node}: {command} ({time.monotonic() - began:.0f} s)\n{reader.output}", end="")
             assert passed, command
+            assert "--drain" not in text or servers.vm()["node"] != values["NODE"]
             # clusterd's unit must not keep validation from its pings and the clock's state.
             assert not re.search(r"could not be sent|synchronised +not known", reader.output)
 
 
-def outcome_check(servers, source, drained):
+def outcome_check(servers, source):
     assert (source.power, source.snapshots) == ("off", []), (source.power, source.snapshots)
     disk, = servers.vm("rehearsal")["disks"]
     seen = servers.shell("n1", f"qemu-img convert /clusterstorage/vol1/{disk['path']} /tmp/raw && "
                                "md5sum /tmp/raw")
     assert hashlib.md5(source.content()).hexdigest() in seen, seen
-    assert (vm := servers.vm())["state"] == "running" and vm["node"] != drained, vm
+    assert (vm := servers.vm())["state"] == "running", vm
     assert "<html" in servers.shell("n1", "curl -fsk https://localhost:7403/")
     lab("power-off", vm["node"])
     servers.nodes = [node for node in servers.nodes if node != vm["node"]]
@@ -145,7 +146,7 @@ def main():
         values |= {f"SECOND{i}": f"10.77.0.{10 + i}" for i in (1, 2, 3)}
         follow(servers, [c for c in commands
                          if c.section != INSTALLATION and c.line >= options.from_line], values)
-        outcome_check(servers, source, values["NODE"])
+        outcome_check(servers, source)
     finally:
         if esxi:
             esxi.close()
