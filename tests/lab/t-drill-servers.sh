@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 # lab: own
 # lab-long: 30 minutes
-# lab-parts: unattended broken=15
+# lab-parts: unattended broken=20
 # The drill on three nodes with systemd, the package, two LUNs on two paths, BMCs and watchdogs.
 #   unattended  every step that needs no operator passes; the test prints how long that took
 #   broken      a watchdog that never fires, a node with an older processor, a pulled cable, and a missing VLAN
