@@ -79,18 +79,21 @@ static json_t *begin(bool whole_cluster)
 
 static json_t *part_read(const char *id, json_int_t offset)
 {
-	CL_CLEANUP_FREE char *data = malloc(3 * PART_BYTES + 1);
+	char *data = malloc(3 * PART_BYTES + 1);
+	json_t *reply = NULL;
 	char path[CD_PATH_MAX];
 	CL_CLEANUP_CLOSE int fd = open(file_of(id, ".tar.gz", path), O_RDONLY | O_CLOEXEC);
 	const ssize_t len = data && fd >= 0 ? pread(fd, data, PART_BYTES, offset) : -1;
 	struct stat st;
 
-	if (len < 0 || fstat(fd, &st) < 0)
-		return cl_refusal(EIO, "the report cannot be read at this offset");
-	cd_hex_encode(data, (size_t)len, data + PART_BYTES);
-	return json_pack("{s:b s:s s:b s:I s:s}", "ok", 1, "id", id, "complete",
-			 offset + len >= st.st_size, "size", (json_int_t)st.st_size, "data",
-			 data + PART_BYTES);
+	if (len >= 0 && fstat(fd, &st) == 0) {
+		cd_hex_encode(data, (size_t)len, data + PART_BYTES);
+		reply = json_pack("{s:b s:s s:b s:I s:s}", "ok", 1, "id", id, "complete",
+				  offset + len >= st.st_size, "size", (json_int_t)st.st_size,
+				  "data", data + PART_BYTES);
+	}
+	free(data);
+	return reply ? reply : cl_refusal(EIO, "the report cannot be read at this offset");
 }
 
 static json_t *failure_read(const char *id)

@@ -3,7 +3,7 @@
  * The values of --disk and --net.  Accepted values are in range, and a refusal has a message.
  *
  * fuzz-sources: clusterd/ctl/settings/device.c clusterd/ctl/parse.c clusterd/core/explain/text.c
- * fuzz-sources: clusterd/core/protect/syntax.c
+ * fuzz-sources: clusterd/core/protect/syntax.c clusterd/core/network/storage_syntax.c
  * fuzz-sources: clusterd/core/vm/settings/field.c common/cl_types.c common/cl_text.c
  * fuzz-sources: common/cl_units.c clusterd/core/network/syntax.c
  */
