@@ -115,7 +115,8 @@ static void others_read(struct cd_heartbeat *h)
 
 		if (note->node != id || memcmp(note->volume_uuid, h->at.uuid, CL_UUID_BYTES) != 0)
 			continue;
-		if (s->key == note->key && s->count != note->count)
+		/* After this node's own outage, a step or two are the other's last beats before it. */
+		if (s->key == note->key && note->count - s->count > (h->silent ? 2 : 0))
 			s->moved_ms = now_ms;
 		else if (s->key != note->key)
 			s->moved_ms = 0;
