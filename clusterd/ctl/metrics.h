@@ -13,6 +13,8 @@
 void ctl_metrics_print(FILE *out, const json_t *status);
 /* Takes the reply to "meters". */
 void ctl_metrics_meters_print(FILE *out, const json_t *meters);
+/* The lines HELP and TYPE. */
+void ctl_metric_begin(FILE *out, const char *name, const char *help, const char *type);
 
 /* All that was printed, as OpenMetrics. */
 void ctl_metrics_open(FILE *out, const char *text);

@@ -9,7 +9,7 @@
 
 #define US 1e6
 
-static void family(FILE *out, const char *name, const char *help, const char *type)
+void ctl_metric_begin(FILE *out, const char *name, const char *help, const char *type)
 {
 	fprintf(out, "# HELP %s %s\n# TYPE %s %s\n", name, help, name, type);
 }
@@ -71,7 +71,7 @@ static void tries_print(FILE *out, const json_t *list)
 
 	for (unsigned i = 0; i < CL_ARRAY_LEN(tries); i++) {
 		if (tries[i].help)
-			family(out, tries[i].name, tries[i].help, "counter");
+			ctl_metric_begin(out, tries[i].name, tries[i].help, "counter");
 		json_array_foreach(list, k, row)
 			if (strcmp(ctl_text(row, "what"), tries[i].what) == 0)
 				fprintf(out, "%s{method=\"%s\",outcome=\"%.32s\"} %lld\n", tries[i].name, tries[i].method,
@@ -84,7 +84,7 @@ static void proofs_print(FILE *out, const json_t *proofs)
 	const json_t *count;
 	const char *proof;
 
-	family(out, "holdfast_node_proofs_total", "Evicted nodes, by proof of fencing; every node reports the cluster total.",
+	ctl_metric_begin(out, "holdfast_node_proofs_total", "Evicted nodes, by proof of fencing; every node reports the cluster total.",
 	       "counter");
 	json_object_foreach((json_t *)(uintptr_t)proofs, proof, count)
 		fprintf(out, "holdfast_node_proofs_total{proof=\"%.32s\"} %lld\n", proof, (long long)json_integer_value(count));
@@ -101,7 +101,7 @@ static void backup_files_print(FILE *out, const json_t *counts)
 	};
 
 	for (unsigned i = 0; counts && i < CL_ARRAY_LEN(rows); i++) {
-		family(out, rows[i].name, rows[i].help, rows[i].type);
+		ctl_metric_begin(out, rows[i].name, rows[i].help, rows[i].type);
 		fprintf(out, "%s %lld\n", rows[i].name, (long long)json_integer_value(json_object_get(counts, rows[i].key)));
 	}
 }
@@ -161,7 +161,7 @@ static void uses_print(FILE *out, const json_t *vms)
 
 	for (const struct use *use = uses; use < uses + CL_ARRAY_LEN(uses); use++) {
 		if (use->help)
-			family(out, use->name, use->help, use->gauge ? "gauge" : "counter");
+			ctl_metric_begin(out, use->name, use->help, use->gauge ? "gauge" : "counter");
 		json_array_foreach(vms, i, vm) {
 			if (!use->list)
 				use_sample(out, use, ctl_text(vm, "name"), "", vm);
@@ -178,12 +178,12 @@ static void numa_print(FILE *out, const json_t *vms)
 	const json_t *vm, *host;
 	size_t i, k;
 
-	family(out, "holdfast_vm_numa_state", "Whether a VM's vCPUs are bound, or why not; only on hosts with several NUMA nodes.", "gauge");
+	ctl_metric_begin(out, "holdfast_vm_numa_state", "Whether a VM's vCPUs are bound, or why not; only on hosts with several NUMA nodes.", "gauge");
 	json_array_foreach(vms, i, vm)
 		if (json_is_object(json_object_get(vm, "numa")))
 			fprintf(out, "holdfast_vm_numa_state{vm=\"%.64s\",state=\"%.16s\"} 1\n", ctl_text(vm, "name"),
 				ctl_text(json_object_get(vm, "numa"), "state"));
-	family(out, "holdfast_vm_numa_host_node", "The host NUMA node that has the memory of a guest's NUMA node.", "gauge");
+	ctl_metric_begin(out, "holdfast_vm_numa_host_node", "The host NUMA node that has the memory of a guest's NUMA node.", "gauge");
 	json_array_foreach(vms, i, vm)
 		json_array_foreach(json_object_get(json_object_get(vm, "numa"), "host_nodes"), k, host)
 			fprintf(out, "holdfast_vm_numa_host_node{vm=\"%.64s\",guest_node=\"%zu\"} %d\n", ctl_text(vm, "name"), k,
@@ -195,13 +195,13 @@ void ctl_metrics_meters_print(FILE *out, const json_t *meters)
 	const json_t *measured = json_object_get(meters, "measured");
 
 	for (unsigned i = 0; i < CL_ARRAY_LEN(histograms); i++) {
-		family(out, histograms[i].name, histograms[i].help, "histogram");
+		ctl_metric_begin(out, histograms[i].name, histograms[i].help, "histogram");
 		histogram_print(out, histograms[i].name, json_object_get(json_object_get(measured, "histograms"), histograms[i].key));
 	}
 	tries_print(out, json_object_get(measured, "tries"));
 	proofs_print(out, json_object_get(meters, "proofs"));
 	backup_files_print(out, json_object_get(meters, "backup_files"));
-	family(out, "holdfast_lease_left_seconds", "Time this node's VMs may keep running without a lease renewal.",
+	ctl_metric_begin(out, "holdfast_lease_left_seconds", "Time this node's VMs may keep running without a lease renewal.",
 	       "gauge");
 	fprintf(out, "holdfast_lease_left_seconds %.15g\n", json_number_value(json_object_get(meters, "lease_ms")) / 1000);
 	uses_print(out, json_object_get(json_array_get(json_object_get(meters, "nodes"), 0), "vms"));

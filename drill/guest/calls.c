@@ -19,7 +19,7 @@ static void message_send(const uint8_t mac[6], bool is_answer)
 
 	if (!frame)
 		return;
-	put(frame + GROUP, 4, own_group);
+	cl_be_put(frame + GROUP, 4, own_group);
 	frame[MEMBER] = (uint8_t)own_member;
 	frame[IS_ANSWER] = is_answer;
 	frame_send(frame, ETH + 60);

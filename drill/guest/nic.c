@@ -39,7 +39,7 @@ uint8_t *frame_begin(const uint8_t mac[6], uint32_t type)
 	memset(frame, 0, CLEARED_BYTES);
 	memcpy(frame + ETH, mac, 6);
 	memcpy(frame + ETH_SOURCE, own_mac, 6);
-	put(frame + ETH_TYPE, 2, type);
+	cl_be_put(frame + ETH_TYPE, 2, type);
 	return frame;
 }
 

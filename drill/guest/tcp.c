@@ -44,8 +44,8 @@ static void arp_send(uint32_t operation, const uint8_t mac[6], const uint8_t add
 
 	if (!frame)
 		return;
-	put(frame + ARP, 4, 0x00010800);
-	put(frame + ARP + 4, 4, 0x06040000 | operation);
+	cl_be_put(frame + ARP, 4, 0x00010800);
+	cl_be_put(frame + ARP + 4, 4, 0x06040000 | operation);
 	memcpy(frame + ARP + 8, own_mac, 6);
 	memcpy(frame + ARP + 14, own_address, 4);
 	memcpy(frame + ARP + 18, mac, 6);
@@ -60,17 +60,17 @@ static void segment_send(const struct client *c, uint32_t flags, uint32_t sequen
 
 	if (!frame)
 		return;
-	put(frame + IP, 4, 0x45000000 | (40 + len));
-	put(frame + IP + 6, 4, 0x40004006); /* do not fragment, TTL 64, TCP */
+	cl_be_put(frame + IP, 4, 0x45000000 | (40 + len));
+	cl_be_put(frame + IP + 6, 4, 0x40004006); /* do not fragment, TTL 64, TCP */
 	memcpy(frame + IP + 12, own_address, 4);
 	memcpy(frame + IP + 16, c->address, 4);
-	put(frame + IP + 10, 2, checksum(frame + IP, 20, 0));
-	put(frame + TCP, 4, PORT << 16 | c->port);
-	put(frame + TCP + 4, 4, sequence);
-	put(frame + TCP + 8, 4, c->received);
-	put(frame + TCP + 12, 4, 0x50000000 | flags << 16 | WINDOW);
+	cl_be_put(frame + IP + 10, 2, checksum(frame + IP, 20, 0));
+	cl_be_put(frame + TCP, 4, PORT << 16 | c->port);
+	cl_be_put(frame + TCP + 4, 4, sequence);
+	cl_be_put(frame + TCP + 8, 4, c->received);
+	cl_be_put(frame + TCP + 12, 4, 0x50000000 | flags << 16 | WINDOW);
 	memcpy(frame + PAYLOAD, c->out + c->sent_bytes, len);
-	put(frame + TCP + 16, 2, checksum(frame + IP + 12, 28 + len, 6 + 20 + len));
+	cl_be_put(frame + TCP + 16, 2, checksum(frame + IP + 12, 28 + len, 6 + 20 + len));
 	frame_send(frame, PAYLOAD + len);
 }
 

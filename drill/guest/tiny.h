@@ -5,6 +5,7 @@
 
 #include <stddef.h>
 
+#include "common/cl_bytes.h"
 #include "drill/guest/machine.h"
 
 #define LINE_BYTES 192u
@@ -23,20 +24,10 @@ void nic_poll(void);
 uint8_t *frame_begin(const uint8_t mac[6], uint32_t type);
 void frame_send(const uint8_t *frame, unsigned len);
 
-/* Big-endian numbers. */
+/* In 32 bits, at which TCP's sequence numbers wrap. */
 static inline uint32_t get(const uint8_t *at, unsigned len)
 {
-	uint32_t value = 0;
-
-	while (len--)
-		value = value << 8 | *at++;
-	return value;
-}
-
-static inline void put(uint8_t *at, unsigned len, uint32_t value)
-{
-	for (; len--; value >>= 8)
-		at[len] = (uint8_t)value;
+	return (uint32_t)cl_be_get(at, len);
 }
 
 /* burst.c */

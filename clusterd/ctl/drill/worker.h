@@ -75,7 +75,7 @@ bool drill_guest_start(struct drill *d, const struct drill_guest_spec *spec,
 void drill_guest_delete(struct drill *d, const char *name);
 void drill_guests_delete(struct drill *d, bool only_extras);
 bool drill_residents_ensure(struct drill *d);
-/* Until each guest that is not stopped has written anew.  False: error names one that has not. */
+/* Until each guest that is not stopped has written again.  False: error names one that has not. */
 bool drill_guests_await(struct drill *d, long end_ms, char error[DRILL_ERROR_MAX]);
 
 /* disks.c */
