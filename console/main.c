@@ -21,6 +21,7 @@
 #define NOVNC	     "/usr/share/novnc"
 #define XTERM	     "/usr/share/nodejs/xterm/lib"
 #define CHART	     "/usr/share/javascript/chart.js"
+#define QRCODE	     "/usr/share/nodejs/qrcode-generator"
 #define EXIT_CONFIG  78
 
 static volatile int stop;
@@ -34,7 +35,7 @@ static void usage(FILE *to)
 {
 	fprintf(to, "usage: holdfast-console [--address A] [--port %d] [--keys DIR] [--certificate FILE --key FILE]\n"
 		    "                        [--socket FILE] [--pages DIR] [--novnc DIR] [--xterm DIR]\n"
-		    "                        [--chart DIR] [--help] [--version]\n"
+		    "                        [--chart DIR] [--qrcode DIR] [--help] [--version]\n"
 		    "Runs in the foreground; see holdfast-console(8).\n", PORT);
 }
 
@@ -47,6 +48,7 @@ static int options_read(int argc, char **argv, struct con_options *o)
 		{ "key", required_argument, NULL, 'k' },     { "socket", required_argument, NULL, 's' },
 		{ "pages", required_argument, NULL, 'P' },   { "novnc", required_argument, NULL, 'N' },
 		{ "xterm", required_argument, NULL, 'X' },   { "chart", required_argument, NULL, 'C' },
+		{ "qrcode", required_argument, NULL, 'Q' },
 		{ "help", no_argument, NULL, 'h' },	     { "version", no_argument, NULL, 'V' },
 		{ 0 }
 	};
@@ -65,6 +67,7 @@ static int options_read(int argc, char **argv, struct con_options *o)
 		case 'N': o->novnc = optarg; break;
 		case 'X': o->xterm = optarg; break;
 		case 'C': o->chart = optarg; break;
+		case 'Q': o->qrcode = optarg; break;
 		case 'h':
 			usage(stdout);
 			return 1;
@@ -90,7 +93,7 @@ int main(int argc, char **argv)
 {
 	static char certificate[512], key[512];
 	struct con_options o = { .port = PORT, .socket = SOCKET, .pages = PAGES, .novnc = NOVNC, .xterm = XTERM,
-				 .chart = CHART, .keys = getenv("CREDENTIALS_DIRECTORY") };
+				 .chart = CHART, .qrcode = QRCODE, .keys = getenv("CREDENTIALS_DIRECTORY") };
 	struct rlimit core = { 0, 0 };
 	int rc = options_read(argc, argv, &o);
 

@@ -200,6 +200,7 @@ static int files_load(struct con_server *server, const struct con_options *optio
 	}
 	library_load(files, "novnc", options->novnc, novnc);
 	library_load(files, "chart", options->chart, (const char *const[]){ "", NULL });
+	library_load(files, "qrcode", options->qrcode, (const char *const[]){ "", NULL });
 	first = files->count;
 	library_load(files, "xterm", options->xterm, xterm);
 	if (files->count > first && !con_file_find(files, "/xterm/xterm.css")) {

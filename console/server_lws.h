@@ -68,7 +68,7 @@ struct con_peer {
 };
 
 struct con_options {
-	const char *socket, *address, *certificate, *key, *keys, *pages, *novnc, *xterm, *chart;
+	const char *socket, *address, *certificate, *key, *keys, *pages, *novnc, *xterm, *chart, *qrcode;
 	int port;
 	bool fixed_certificate; /* by --certificate, which overrides an installed one */
 };

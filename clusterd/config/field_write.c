@@ -89,6 +89,12 @@ json_t *cd_fields_json(const struct core_state *st, enum core_scope scope, const
 	return json;
 }
 
+/* Some types are all "text" in JSON, and yet need different controls. */
+static const char *control_of(const struct core_field *f)
+{
+	return !f->control && f->type == CORE_FIELD_PROSE ? "prose" : f->control;
+}
+
 json_t *cd_field_describe(const char *scope, const struct core_field *f)
 {
 	static const char *const applies[] = { "now", "restart", "create" };
@@ -104,6 +110,9 @@ json_t *cd_field_describe(const char *scope, const struct core_field *f)
 				cd_setting_default(f), "level", f->level, "applies",
 				applies[f->applies], "help", f->help);
 
+	json_object_update_new(row, json_pack("{s:b s:b s:s* s:s* s:s*}", "required", f->required,
+					      "common", f->common, "control", control_of(f),
+					      "unset", f->unset, "syntax", f->syntax));
 	if (f->type == CORE_FIELD_NUMBER)
 		json_object_update_new(row, json_pack("{s:I s:I}", "min", (json_int_t)f->min, "max",
 						      (json_int_t)f->max));

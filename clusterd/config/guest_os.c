@@ -85,6 +85,21 @@ bool cd_os_prefers_uefi(uint8_t os)
 	return systems[os].usual.secure;
 }
 
+json_t *cd_os_describe(uint32_t level)
+{
+	json_t *all = json_object();
+
+	for (const struct guest_os *os = systems; os < systems + CORE_OS_COUNT; os++)
+		if (os->name && level >= CORE_LEVEL_R5)
+			json_object_set_new(all, os->name,
+					    json_pack("{s:i s:i s:i s:b}", "memory_mib",
+						      (int)os->usual.memory_mib, "cpus",
+						      (int)os->usual.cpus, "disk_gib",
+						      (int)os->minimum.disk_gib, "secure",
+						      os->usual.secure));
+	return all;
+}
+
 /* The largest disk that Setup could use; 0 if there is none, or if a size is not known. */
 static uint64_t system_disk_bytes(const struct core_vm_config *c)
 {

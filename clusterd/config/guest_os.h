@@ -6,6 +6,8 @@
 #ifndef CD_GUEST_OS_H
 #define CD_GUEST_OS_H
 
+#include <jansson.h>
+
 #include "clusterd/core/core.h"
 
 #define CD_OS_WARNING_MAX 256u
@@ -18,6 +20,9 @@ void cd_os_defaults_apply(uint32_t level, bool bios, struct core_command *cmd);
 
 /* Whether a new VM gets UEFI also without a TPM and Secure Boot. */
 bool cd_os_prefers_uefi(uint8_t os);
+
+/* For forms: {OS: {memory_mib, cpus, disk_gib, secure}}, with 0 where the OS has no such figure. */
+json_t *cd_os_describe(uint32_t level);
 
 /* What the VM lacks of its guest OS's minimum, in one line; "" if nothing. */
 const char *cd_os_warning(const struct core_vm_config *c, char out[CD_OS_WARNING_MAX]);

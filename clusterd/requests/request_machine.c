@@ -16,6 +16,7 @@
 #include <string.h>
 
 #include "clusterd/config/field_json.h"
+#include "clusterd/config/guest_os.h"
 #include "clusterd/config/policy_json.h"
 #include "clusterd/config/vm_mac.h"
 #include "clusterd/system/check.h"
@@ -273,5 +274,6 @@ void cd_request_vm_set(struct cd *cd, struct cd_ipc_call *call, const json_t *re
 
 void cd_request_vm_settings(struct cd *cd, struct cd_ipc_call *call, const json_t *request)
 {
-	cd_ipc_reply(call, json_pack("{s:b s:o}", "ok", 1, "settings", cd_fields_describe(cd_state(cd)->level)));
+	cd_ipc_reply(call, json_pack("{s:b s:o s:o}", "ok", 1, "settings", cd_fields_describe(cd_state(cd)->level),
+				     "systems", cd_os_describe(cd_state(cd)->level)));
 }

@@ -5,6 +5,9 @@ export const me = { user: "", role: "", csrf: "" };
 export const mayChange = () => me.role === "admin";
 export const mayOperate = () => mayChange() || me.role === "operator";
 
+const RETRY_MS = 1000;
+export const pause = (ms) => new Promise((done) => setTimeout(done, ms));
+
 export class Refused extends Error {
   constructor(reply, status) {
     super(reply.error || `the console answered with status ${status}`);
@@ -22,6 +25,8 @@ async function call(path, options) {
     throw new Refused({ code: "ENOTCONN", error: "this node's console is not responding; try the console of another node" }, 0);
   }
   const reply = await response.json().catch(() => ({}));
+  // The rate limit has not passed the request on, so repeating it is safe.
+  if (response.status === 429 && path !== "login") return pause(RETRY_MS).then(() => call(path, options));
   if (response.ok && reply.ok !== false) return reply;
   if (response.status === 401 && me.user) {
     forget();

@@ -1,13 +1,16 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 // The frame around the pages: who is logged in, which page the address names, and drawing it again when something has changed.
+import * as access from "/access.js";
 import * as account from "/account.js";
+import { addressParts } from "/address.js";
 import { logout, me, resume } from "/api.js";
 import * as cluster from "/cluster.js";
 import * as create from "/create.js";
-import { h, patch } from "/dom.js";
+import { h, show } from "/dom.js";
 import * as drill from "/drill.js";
 import * as events from "/events.js";
 import { span } from "/format.js";
+import { header, permitted, side } from "/frame.js";
 import * as importing from "/import.js";
 import { live, start, stop } from "/live.js";
 import * as login from "/login.js";
@@ -21,6 +24,7 @@ import * as overview from "/overview.js";
 import { clearQueries } from "/query.js";
 import * as resources from "/resources.js";
 import { turnOff } from "/screen.js";
+import * as setup from "/setup.js";
 import * as storage from "/storage.js";
 import * as tasks from "/tasks.js";
 import { hangUp } from "/terminal.js";
@@ -28,39 +32,18 @@ import { uploadProgress } from "/upload.js";
 import * as vm from "/vm.js";
 import * as vms from "/vms.js";
 import * as volume from "/volume.js";
-import { button } from "/widgets.js";
 
-const pages = { "": overview, vms, vm, "new-vm": create, import: importing, nodes, node, storage, volume, networks, backups, "backup-files": backupFiles, replicas, resources, tasks, events, drill, cluster, account };
-// For a role that is limited to tags.
-const LIMITED_PAGES = ["vms", "vm", "tasks", "events", "account"];
-const permitted = (id) => !me.limited || LIMITED_PAGES.includes(id);
-// A label, its page, and the pages below it.
-const NAVIGATION = [["Overview", ""], ["VMs", "vms", "vm", "new-vm", "import"], ["Nodes", "nodes", "node"], ["Storage", "storage", "volume"],
-  ["Networks", "networks"], ["Backups", "backups", "backup-files"], ["Replicas", "replicas"],
-  ["Resources", "resources"], ["Tasks", "tasks"], ["Events", "events"], ["Drill", "drill"], ["Cluster", "cluster"]];
-const main = document.getElementById("main"), top = document.getElementById("top"), banner = document.getElementById("banner");
+const pages = { "": overview, setup, vms, vm, "new-vm": create, import: importing, nodes, node, storage, volume, networks, backups, "backup-files": backupFiles, replicas, resources, tasks, events, drill, cluster, access, account };
+const place = (id) => document.getElementById(id), main = place("main");
 let why = "", due = false;
 
 function route() {
-  const [page, name, tab] = location.hash.replace(/^#\/?/, "").split("/");
-  let decoded = "";
-  try {
-    decoded = decodeURIComponent(name || "");
-  } catch { /* an address that somebody typed */ }
-  if (!permitted(page)) return me.totp === "required" ? { id: "account", page: account } : { id: "vms", page: vms };
-  return { id: page, page: pages[page] || overview, name: decoded, tab };
-}
-
-const wrap = (...content) => h("div", null, content).childNodes;
-
-function frame(where) {
-  const item = ([text, ...ids]) => h("a", { href: `#/${ids[0]}`, "aria-current": ids.includes(where.id) ? "page" : null }, text);
-
-  patch(top, me.user ? wrap(
-    h("a", { class: "brand", href: "#/" }, h("img", { src: "/holdfast.svg", alt: "", width: 24, height: 24 }), live.status?.cluster || "Holdfast"),
-    h("nav", { "aria-label": "Pages" }, NAVIGATION.filter(([, id]) => permitted(id)).map(item)),
-    h("div", { class: "user" }, h("span", null, h("a", { href: "#/account" }, me.user), me.role === "admin" ? "" : me.role === "operator" ? " (operator)" : " (read-only)"),
-      button("Log out", async () => { await logout(); leave("You are logged out."); }))) : []);
+  const [page, name = "", tab, ...rest] = addressParts();
+  if (!Object.keys(pages).includes(page) || !permitted(page)) {
+    if (!me.limited) return { id: "", page: overview };
+    return me.totp === "required" ? { id: "account", page: account } : { id: "vms", page: vms };
+  }
+  return { id: page, page: pages[page], name, tab, rest };
 }
 
 function connecting() {
@@ -77,16 +60,19 @@ function draw() {
   const where = route(), s = live.status;
   const stale = live.trouble && s;
 
-  frame(where);
-  patch(banner, wrap(stale && h("p", { class: "stale" }, `This data is ${span(Date.now() - live.at)} old: ${live.trouble}.`), uploadProgress()));
+  show(place("top"), me.user && header(s, async () => { await logout(); leave("You are logged out."); }));
+  show(place("side"), me.user && side(s, where));
+  show(place("banner"), stale && h("p", { class: "stale" }, `This data is ${span(Date.now() - live.at)} old: ${live.trouble}.`), uploadProgress());
+  show(place("running"), me.user && s && tasks.runningTasks(s));
   if (!me.user) {
     document.title = "Log in – Holdfast";
-    patch(main, wrap(login.view(why, enter, redraw)));
+    show(main, login.view(why, enter, redraw));
     return;
   }
   document.title = `${where.page.title(where)} – ${s?.cluster || "Holdfast"}`;
-  patch(main, wrap(where.page === account ? account.view() : !s ? connecting() : ["not-in-cluster", "no-room"].includes(s.state) ? outsider(s)
-    : where.page.view({ status: s, live, name: where.name, tab: where.tab, redraw })));
+  show(main, where.page === account ? account.view() : !s ? connecting() : ["not-in-cluster", "no-room"].includes(s.state) ? outsider(s)
+    : where.page.view({ ...where, status: s, live, redraw }));
+  dispatchEvent(new Event("drawn"));
 }
 
 // Several changes at once are one drawing.
@@ -102,13 +88,17 @@ function enter() {
   redraw();
 }
 
-function leave(text) {
-  why = text;
-  Object.assign(me, { user: "", role: "", csrf: "" });
+function pageClose() {
   hangUp();
   turnOff();
   clearQueries();
   for (const dialog of document.querySelectorAll("dialog")) dialog.close();
+}
+
+function leave(text) {
+  why = text;
+  Object.assign(me, { user: "", role: "", csrf: "" });
+  pageClose();
   stop();
   redraw();
 }
@@ -117,13 +107,11 @@ addEventListener("redraw", redraw);
 addEventListener("logged-out", (e) => leave(e.detail || "The session has expired. Log in again."));
 addEventListener("stream-broke", () => me.user && resume().catch(() => {}));
 addEventListener("hashchange", () => {
-  hangUp();
-  turnOff();
-  clearQueries();
+  pageClose();
   main.replaceChildren();
   draw();
   scrollTo(0, 0);
-  main.querySelector("h1")?.focus({ preventScroll: true });
+  (main.querySelector("h1") || main).focus({ preventScroll: true });
 });
 setInterval(() => me.user && live.status && redraw(), 10000); // ages go on
 

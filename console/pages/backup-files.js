@@ -1,25 +1,23 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 // The files inside one backup, at #/backup-files/QUERY. The query has the members of backup-file-list.
+import { address as pageAddress } from "/address.js";
 import { ask } from "/api.js";
 import { h } from "/dom.js";
 import { formDialog } from "/form.js";
 import { bytes, count } from "/format.js";
-import { pointField, when } from "/protection.js";
-import { loaded, query, refresh } from "/query.js";
+import { when } from "/protection.js";
+import { errorText, loaded, query, refresh } from "/query.js";
 import { button, heading, table } from "/widgets.js";
 
 const MEMBERS = ["name", "target", "uuid", "point", "path", "after"];
 const decode = (text) => Object.fromEntries([...new URLSearchParams(text)].filter(([key]) => MEMBERS.includes(key)));
 const encode = (members) => Object.entries(members).filter(([, value]) => value).map(([key, value]) => `${key}=${encodeURIComponent(value)}`).join("&");
-const address = (members) => `#/backup-files/${encodeURIComponent(encode(members))}`;
+const address = (members) => pageAddress("backup-files", encode(members));
 
 export const title = ({ name }) => `Files of ${decode(name).name || "a backup"}`;
 
-export const chooseBackup = (target, { vm: name, uuid }, points) => formDialog({ title: `Browse the files of ${name}`, does: "Open", fields: [pointField(points)],
-  submit: ({ point }) => {
-    for (const dialog of document.querySelectorAll("dialog")) dialog.close();
-    location.hash = address({ name, target, uuid, point });
-  } });
+// Without a point, the address is that of the newest backup.
+export const filesAddress = address;
 
 // clusterd waits for the appliance for 20 seconds at a time.
 async function askUntilReady(verb, members) {
@@ -62,7 +60,7 @@ function listing(reply, after) {
   return [h("p", { class: "quiet" }, `Backup ${point} of ${when(reply.time_ms)} on ${target}. Select a file to download it.`,
     !reply.verified && " This target has checksums only for whole disks, which a verification checks."),
   reply.warning && h("p", { class: "warn" }, `Warning: ${reply.warning}.`),
-  reply.problem && h("p", { class: "error", role: "alert" }, reply.problem),
+  reply.problem && errorText(reply.problem),
   pager(backup, reply, after),
   table("Files", [["Name", (e) => entryName(backup, e)], ["Size", (e) => (e.size || e.type === "file" ? bytes(e.size) : "–"), "number"],
     ...details, ["Note", entryNote, "why"]], reply.entries, "No entries.")];
@@ -73,7 +71,7 @@ export function view(where) {
   const up = (text, depth) => [h("a", { href: address({ ...members, path: parts.slice(0, depth).join("/"), after: "" }) }, text), " / "];
   const result = query("backup-file-list", members, "", askUntilReady);
 
-  return [heading(title(where), button("Refresh", refresh)),
+  return [heading(title(where), h("a", { class: "button", href: pageAddress("backups", "targets", members.target, members.name, members.uuid) }, "Other backups"), button("Refresh", refresh)),
     h("p", null, up("File systems", 0), parts.map((part, i) => up(part, i + 1))),
     result.reply || result.error ? loaded(result, (reply) => listing(reply, members.after))
       : h("p", { class: "empty" }, "Reading the backup… The first access starts a small VM, which can take a minute.")];

@@ -1,24 +1,31 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 // A VM's checkpoints, each listed under its parent.
 import { mayOperate } from "/api.js";
-import { vmForm } from "/devices.js";
+import { nameField, namesOf } from "/choices.js";
 import { h } from "/dom.js";
 import { clock } from "/format.js";
-import { change, confirm } from "/plan.js";
-import { button, section } from "/widgets.js";
+import { changeButton } from "/plan.js";
+import { vmButton } from "/vm-actions.js";
+import { live } from "/live.js";
+import { section } from "/widgets.js";
 
 const children = (vm, on) => vm.checkpoints.filter((c) => c.on === on);
+const description = (value) => live.status.level >= 11 && { key: "description", label: "Description", type: "prose", value };
 
 function one(vm, c, below) {
-  const members = { name: vm.name, uuid: vm.uuid, checkpoint: c.name };
+  const members = (values) => ({ uuid: vm.uuid, checkpoint: c.name, ...values });
 
   return h("li", { "data-key": `checkpoint-${c.name}` },
-    h("div", { class: "actions" }, h("strong", null, c.name), clock(c.ts_ms), c.memory && h("span", { class: "tag" }, "with memory"), c.name === vm.checkpoint && h("span", { class: "tag" }, "current parent"),
-      mayOperate() && [
-        button("Apply…", () => confirm({ title: `Apply checkpoint ${c.name}?`, verb: "vm-checkpoint-apply", members, planned: true, does: "Apply", words: "Changes that are in no checkpoint are lost." })),
-        c.settings && button("Apply with settings…", () => confirm({ title: `Apply checkpoint ${c.name}?`, verb: "vm-checkpoint-apply", members: { ...members, with_settings: true }, planned: true, does: "Apply",
-          words: "Changes that are in no checkpoint are lost. The vCPUs, memory size and NICs are restored too." })),
-        button("Delete…", () => confirm({ title: `Delete checkpoint ${c.name}?`, verb: "vm-checkpoint-delete", members, planned: true, gentle: true, does: "Delete" }))]),
+    h("div", { class: "checkpoint" },
+      h("div", null, h("strong", null, c.name), " ", h("span", { class: "quiet" }, clock(c.ts_ms)), c.memory && h("span", { class: "tag" }, "with memory"),
+        c.name === vm.checkpoint && h("span", { class: "tag" }, "current parent"), c.description && h("p", { class: "prose" }, c.description)),
+      mayOperate() && h("div", { class: "actions" },
+        vmButton(vm, "Apply", { name: `Apply… ${c.name}`, title: `Apply checkpoint ${c.name}?`, verb: "vm-checkpoint-apply", members, planned: true, danger: true, words: "Changes that are in no checkpoint are lost.",
+          fields: [c.settings && { key: "with_settings", label: "Also restore the vCPUs, memory size and NICs", type: "boolean" }] }),
+        description() && vmButton(vm, "Edit", { name: `Edit… ${c.name}`, title: `Edit checkpoint ${c.name}`, does: "Save", verb: "vm-checkpoint-set", fields: [description(c.description)],
+          members: (values) => ({ checkpoint: c.name, ...values }) }),
+        vmButton(vm, "Delete", { name: `Delete… ${c.name}`, title: `Delete checkpoint ${c.name}?`, verb: "vm-checkpoint-delete", members, planned: true, danger: true,
+          words: "The VM keeps its current data, but can no longer return to this checkpoint." }))),
     below);
 }
 
@@ -39,14 +46,18 @@ function merge(vm) {
     total > 0 && h("progress", { max: total, value: total - left, "aria-label": "Merged data" }),
     h("p", null, `Merge of a deleted checkpoint: ${text}.`),
     mayOperate() && state !== "cancelling" && h("div", { class: "actions" },
-      vmForm(vm, halted ? "Resume merge" : "Limit merge", { verb: "vm-checkpoint-merge", fields }),
-      !halted && !vm.migration && button("Cancel merge", () => change(`VM ${vm.name}`, "vm-cancel", { name: vm.name }))));
+      vmButton(vm, halted ? "Resume merge" : "Limit merge", { verb: "vm-checkpoint-merge", fields }),
+      !halted && !vm.migration && changeButton("Cancel merge", `VM ${vm.name}`, "vm-cancel", { name: vm.name })));
 }
 
 export function checkpoints(s, vm) {
-  const fields = [{ key: "checkpoint", label: "Name", optional: true, help: "Leave empty for a generated name" }];
-  if (vm.state === "running") fields.push({ key: "with_memory", label: "Include memory", type: "boolean" });
+  const today = new Date().toLocaleDateString("sv"); // as 2031-05-17
+  const fields = [nameField(today, namesOf(vm.checkpoints), { key: "checkpoint", help: "Letters, digits, dots, underscores and hyphens" }), description(),
+    vm.state === "running" && { key: "with_memory", label: "Include memory", type: "boolean", help: "Applying the checkpoint then resumes the guest instead of booting it" }];
+  const blocked = (vm.disks.some((d) => d.shared) && "the VM has a shared disk") || (!vm.disks.some((d) => !d.cdrom && !d.readonly) && "the VM has no writable disk")
+    || (vm.saved && "the VM is saved; start it first") || (!["running", "stopped"].includes(vm.state) && `the VM is ${vm.state}`);
 
-  return section("Checkpoints", "checkpoints", mayOperate() && h("div", { class: "actions" }, vmForm(vm, "Create checkpoint", { verb: "vm-checkpoint-create", fields })),
-    vm.merge && merge(vm), tree(vm, "") || h("p", { class: "empty" }, "The VM has no checkpoints."));
+  return section("Checkpoints", "checkpoints", mayOperate() && h("div", { class: "actions" }, vmButton(vm, "Create checkpoint", { verb: "vm-checkpoint-create", fields, blocked,
+    members: (values) => ({ ...values, description: values.description || undefined }) })),
+  vm.merge && merge(vm), tree(vm, "") || h("p", { class: "empty" }, "The VM has no checkpoints."));
 }

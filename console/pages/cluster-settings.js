@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 // The cluster's settings in groups. Help, units and ranges come from the OpenAPI document.
-import { look, mayChange } from "/api.js";
+import { look } from "/api.js";
 import { h } from "/dom.js";
-import { formDialog } from "/form.js";
+import { formDialog, valueText } from "/form.js";
 import { submit } from "/plan.js";
 import { loaded, query } from "/query.js";
-import { button, facts } from "/widgets.js";
+import { settingsCard } from "/settings.js";
 
 const GROUPS = {
   Failover: { "fast-failover": "Fast failover", "takeover-ms": "Takeover delay", "freeze-kill-ms": "Isolation timeout", "silent-ms": "clusterd timeout", "retry-ms": "Retry delay", "tie-break": "Tie-breaker" },
@@ -19,30 +19,30 @@ const GROUPS = {
   Quarantine: { "quarantine-losses": "Failure threshold", "quarantine-period-s": "Counting period", "quarantine-s": "Duration" },
 };
 
-function fieldOf(key, label, value, { description, minimum, maximum, "x-unit": unit }) {
-  const names = unit.split("|");
-  if (names.length > 1) return { key, label, type: "choice", choices: names.map((name, i) => [String(i), name]), value: String(value), help: `${description}.`, shown: names[value] };
+// The others are folded away while they have their default.
+const COMMON = ["fast-failover", "takeover-ms", "migrations-out", "migrations-in", "migration-mbps", "migration-encrypt", "storage-ms", "overcommit-percent", "balance", "balance-threshold"];
 
-  const type = maximum === 1 ? "boolean" : "integer";
-  const text = type === "boolean" ? description.replace(/^1: /, "").replace("(0:", "(off:") : `${description}. Range ${minimum} to ${maximum}`;
-  const meaning = key.includes("limit") && !value ? "no limit" : description.match(new RegExp(`(?:\\(|, )${value}: ([^,)]+)`))?.[1];
-  return { key, label, type, value, unit, help: `${text.replace(/^balance: /, "").replace(/^[a-z](?![A-Z])/, (c) => c.toUpperCase())}.`,
-    shown: type === "boolean" ? (value ? "on" : "off") : meaning || `${value} ${unit}` };
+// The descriptions explain special values, as "(0: never, 1: required)".
+const meaningOf = (description, value) => description.match(new RegExp(`(?:\\(|, )${value}: ([^,)]+)`))?.[1];
+
+function fieldOf(key, label, value, { description, minimum, maximum, "x-unit": unit, "x-default": usual }) {
+  const meanings = Array.from({ length: Math.min(maximum + 1, 4) }, (_, i) => meaningOf(description, i));
+  const names = unit.includes("|") ? unit.split("|") : maximum > 1 && meanings.length === maximum + 1 && meanings.every(Boolean) ? meanings : null;
+  const spec = { key, label, advanced: !COMMON.includes(key) && value === usual, help: description.replace(/^balance: /, "") };
+
+  if (names) return { ...spec, type: "choice", choices: names.map((name, i) => [String(i), name]), value: String(value), help: spec.help.replace(/ \(0: .*/, "") };
+  if (maximum === 1) return { ...spec, type: "boolean", value, help: description.replace(/^1: /, "").replace("(0:", "(off:") };
+  return { ...spec, type: "integer", value, unit, min: minimum, max: maximum, shown: key.includes("limit") && !value ? "no limit" : meaningOf(description, value) };
 }
 
-function card(group, fields) {
-  const edit = () => formDialog({ title: `${group} settings`, fields, submit: (values, changed) => changed.length
-    && submit("Cluster settings", "cluster-set", { sets: Object.fromEntries(changed.map((key) => [key, Number(values[key])])) }) });
-
-  return fields.length > 0 && h("section", { class: "card", "data-key": group },
-    h("div", { class: "tools" }, h("h2", null, group), mayChange() && button("Edit…", edit, { "aria-label": `Edit ${group} settings` })),
-    facts(fields.map((spec) => [h("span", { title: `${spec.key}: ${spec.help}` }, spec.label), spec.shown])));
-}
+const card = (group, fields) => settingsCard(group, fields.map((spec) => ({ advanced: spec.advanced, fact: [spec.label, spec.shown || valueText(spec, spec.value)] })),
+  () => formDialog({ title: `${group} settings`, fields, submit: (values, changed) => changed.length
+    && submit("Cluster settings", "cluster-set", { sets: Object.fromEntries(changed.map((key) => [key, Number(values[key])])) }) }));
 
 export const clusterSettings = (s) => loaded(query("openapi.json", {}, "", look), ({ components }) => {
   const schemas = components.schemas.ClusterSettings.properties, labelled = Object.assign({}, ...Object.values(GROUPS));
   const others = Object.fromEntries(Object.keys(schemas).filter((key) => !labelled[key]).map((key) => [key, key]));
 
-  return h("div", { class: "columns" }, Object.entries({ ...GROUPS, Other: others }).map(([group, labels]) => card(group,
+  return h("div", { class: "columns cards-of-settings" }, Object.entries({ ...GROUPS, Other: others }).map(([group, labels]) => card(group,
     Object.entries(labels).filter(([key]) => key in s.settings).map(([key, label]) => fieldOf(key, label, s.settings[key], schemas[key])))));
 });

@@ -1,86 +1,98 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-// The New VM wizard. Nothing is created before the last step, and a refusal keeps the input.
+// The New VM wizard. Nothing is created before the last step, and a refusal keeps the input and returns to its field.
+import { go } from "/address.js";
+import { mayChange } from "/api.js";
+import { fileVolumes, nameField, namesOf } from "/choices.js";
 import { h } from "/dom.js";
-import { fileBrowser } from "/files.js";
-import { field, read } from "/form.js";
-import { bytes } from "/format.js";
+import { errorFocus, fieldList, read, resolve, valueText } from "/form.js";
+import { isWindows, osField } from "/guest-os.js";
 import { change } from "/plan.js";
 import { redraw } from "/query.js";
 import { SOURCES } from "/sources.js";
 import { button, facts, heading, notice, wizardSteps } from "/widgets.js";
+import { formError } from "/words.js";
 
 export const title = () => "New VM";
 
-const FIRST = [{ key: "name", label: "Name", help: "Letters, digits, dots, underscores and hyphens" },
-  { key: "source", label: "Create from", type: "choice", choices: Object.entries(SOURCES).map(([key, source]) => [key, source.label]) }];
+const SOURCE = { key: "source", label: "Create from", type: "choice", choices: Object.entries(SOURCES).map(([key, source]) => [key, source.label]) };
 const START = { key: "start", label: "Start the VM after creating it", type: "boolean", value: true };
-const fresh = () => ({ step: 0, error: "", busy: false, draft: { source: "iso" }, values: {} });
+const fresh = () => ({ id: "field", step: 0, error: null, busy: false, draft: {} });
 let wizard = fresh();
 
 // A creation continues in the background when the user opens another page.
 addEventListener("hashchange", () => { if (wizard.busy) wizard = fresh(); });
 
-function checkName(s, name) {
-  if (!/^[A-Za-z0-9][A-Za-z0-9._-]{0,62}$/.test(name)) throw new Error("Name: 1 to 63 letters, digits, . _ or -, beginning with a letter or digit.");
-  if (s.vms.some((vm) => vm.name === name)) throw new Error(`VM ${name} already exists.`);
+// While the VM is being created, its name is taken by the VM itself.
+function stepsOf(s) {
+  const source = SOURCES[wizard.draft.source || SOURCE.choices[0][0]], taken = wizard.taken || namesOf(s.vms);
+  const name = ({ os }) => nameField(isWindows(os) ? "windows" : os && os !== "other" ? os : "vm", taken, { help: "Letters, digits, dots, underscores and hyphens" });
+  return [["System", [!source.own && osField({ help: "Selects the firmware, devices and sizes that suit the system" }), SOURCE, name]], ...source.steps, ["Review", [START]]];
 }
 
-function create(mine) {
-  const { name, source, start } = mine.values;
-  mine.busy = true;
-  SOURCES[source].create(mine.values).then(() => {
-    notice(`VM ${name} created`);
-    if (start) change(`VM ${name}`, "vm-start", { name });
-    if (mine === wizard) location.hash = `#/vm/${encodeURIComponent(name)}`;
-  }, (e) => {
-    Object.assign(mine, { busy: false, error: e.message });
-    if (mine !== wizard) notice(`VM ${name}: ${e.message}`, "bad");
-    redraw();
-  });
+const fieldsUpTo = (steps, step) => steps.slice(0, step + 1).map(([, fields]) => fields);
+
+function specsOf(steps, step) {
+  const { values } = resolve(fieldsUpTo(steps, step - 1), wizard.draft);
+  return resolve(steps[step][1], wizard.draft, values).specs;
 }
 
-const fieldsOf = (steps) => steps.flatMap(([, fields]) => fields);
-
-function advance(s, steps) {
-  wizard.error = "";
-  try {
-    wizard.values = read(fieldsOf(steps.slice(0, wizard.step + 1)), wizard.draft);
-    checkName(s, wizard.values.name);
-    if (wizard.step === steps.length - 1) create(wizard);
-    else wizard.step++;
-  } catch (e) {
-    wizard.error = e.message;
-  }
+function afterDrawing(act) {
+  addEventListener("drawn", () => document.getElementById("wizard") && act(document.getElementById("wizard")), { once: true });
   redraw();
-  setTimeout(() => document.querySelector(wizard.error ? "#wizard .error" : "#wizard input, #wizard select")?.focus());
 }
 
-function review(spec) {
-  const value = wizard.values[spec.key], choice = spec.choices?.find((c) => Array.isArray(c) && c[0] === value);
-  return value && [spec.label, choice ? choice[1] : spec.type === "gib" ? bytes(value) : `${value} ${spec.unit || ""}`];
+function refused(mine, steps, error) {
+  const { specs, values } = resolve(fieldsUpTo(steps, mine.step), mine.draft);
+  Object.assign(mine, { busy: false, taken: null, error: formError(error, specs, values) });
+  if (mine !== wizard) return notice(`VM ${values.name}: ${mine.error.text}`, "bad");
+  const step = steps.findIndex((_, i) => specsOf(steps, i).some((spec) => spec.key === mine.error.key));
+  if (step >= 0) mine.step = step;
+  afterDrawing(errorFocus);
 }
 
-function chooser(fields, draft) {
-  const volumes = fields.find((spec) => spec.key === "file_volume")?.choices;
-  return volumes?.length > 0 && fileBrowser(draft.file_volume || volumes[0][0], (path) => { draft.file = path; redraw(); });
+async function create(mine, s, values) {
+  Object.assign(mine, { busy: true, taken: namesOf(s.vms) });
+  redraw();
+  await SOURCES[values.source].create(values);
+  notice(`VM ${values.name} created`);
+  if (values.start) change(`VM ${values.name}`, "vm-start", { name: values.name });
+  if (mine === wizard) go("vm", values.name, values.start && values.source === "iso" && "console");
+}
+
+async function advance(s, steps) {
+  const mine = wizard, step = mine.step;
+  if (mine.busy) return;
+  mine.error = null;
+  try {
+    const { values } = await read(fieldsUpTo(steps, step), mine.draft);
+    if (mine.busy || mine.step !== step) return; // pressed twice
+    if (step === steps.length - 1) return await create(mine, s, values);
+    mine.step++;
+    afterDrawing((form) => form.querySelector("input, select, textarea")?.focus());
+  } catch (e) {
+    refused(mine, steps, e);
+  }
+}
+
+function review(steps) {
+  const { specs, values } = resolve(fieldsUpTo(steps, steps.length - 2), wizard.draft);
+  return facts(specs.filter((spec) => spec.key !== "where" && (values[spec.key] || !spec.advanced))
+    .map((spec) => [spec.label, valueText(spec, values[spec.key]) || spec.empty || spec.placeholder || "none"]));
 }
 
 export function view({ status: s }) {
-  const { step, draft, busy, error } = wizard;
-  const steps = [["Source", FIRST], ...SOURCES[draft.source].steps(s, draft), ["Review", [START]]], last = step === steps.length - 1;
-  const back = () => { Object.assign(wizard, { step: step - 1, error: "" }); redraw(); };
+  const steps = stepsOf(s), { step, busy } = wizard, last = step === steps.length - 1;
+  const back = () => { Object.assign(wizard, { step: step - 1, error: null }); redraw(); };
 
+  if (!mayChange()) return [heading(title()), h("p", { class: "empty" }, "Creating a VM needs the admin role.")];
   return [
     heading(title()),
+    !fileVolumes().length && h("p", { class: "stale", "data-key": "no-volume" }, "The cluster has no volume for the VM's disks. ", h("a", { href: "#/setup/storage" }, "Set up the storage first.")),
     wizardSteps(steps, step),
-    h("form", { id: "wizard", "data-key": `step-${step}`, onsubmit: (e) => { e.preventDefault(); advance(s, steps); } },
-      last && facts(fieldsOf(steps.slice(0, -1)).map(review)),
-      steps[step][1].map((spec) => field(spec, draft, redraw)),
-      error && h("p", { class: "error", role: "alert", tabindex: -1 }, error),
-      h("div", { class: "actions" },
+    h("form", { id: "wizard", novalidate: true, "data-key": `step-${step}`, onsubmit: (e) => { e.preventDefault(); advance(s, steps); } },
+      last && review(steps), fieldList(specsOf(steps, step), wizard),
+      h("div", { class: "actions", "data-key": "actions" },
         step ? button("Back", back, { disabled: busy }) : h("a", { class: "button", href: "#/vms", onclick: () => { wizard = fresh(); } }, "Cancel"),
-        h("button", { type: "submit", class: "primary", disabled: busy }, busy ? "Creating…" : last ? "Create the VM" : "Next"))),
-    busy && h("p", { class: "pager" }, "You can follow the progress under ", h("a", { href: "#/tasks" }, "Tasks"), "."),
-    chooser(steps[step][1], draft),
+        h("button", { type: "submit", class: "primary", "aria-disabled": busy && "true" }, busy ? "Creating…" : last ? "Create the VM" : "Next"))),
   ];
 }

@@ -27,9 +27,11 @@ function patchOne(old, fresh) {
   for (const { name } of [...old.attributes]) if (!fresh.hasAttribute(name) && name !== "open") old.removeAttribute(name);
   for (const { name, value } of fresh.attributes) if (old.getAttribute(name) !== value && name !== "open") old.setAttribute(name, value);
   if (old.nodeName === "INPUT" && old !== document.activeElement && fresh.hasAttribute("value")) old.value = fresh.value;
-  if (old.type === "checkbox") old.checked = fresh.checked;
+  if (old.type === "checkbox" || old.type === "radio") old.checked = fresh.checked;
   for (const name of HANDLERS) if (old[name] !== fresh[name]) old[name] = fresh[name];
+  const chosen = fresh.nodeName === "SELECT" ? fresh.value : null; // patch() takes the options out of `fresh`
   if (!("own" in old.dataset)) patch(old, fresh.childNodes);
+  if (chosen !== null && old.value !== chosen) old.value = chosen;
 }
 
 // Makes the children of `into` like the fresh ones and keeps the elements that are there: focus, selection and scroll stay.
@@ -54,3 +56,8 @@ export function patch(into, fresh) {
     at = next;
   }
 }
+
+export const show = (into, ...content) => patch(into, h("div", null, content).childNodes);
+
+// For a library that is no ES module.
+export const scriptLoad = (src) => new Promise((onload, onerror) => document.head.append(Object.assign(h("script", { src }), { onload, onerror })));

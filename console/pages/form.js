@@ -1,89 +1,123 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-// Forms built from field descriptions, which have the shape of the rows of vm-settings:
-// { key, label, type, help, unit, choices, nullable }, plus { value, required, suggestions }.
-import { h } from "/dom.js";
-import { durationParse, durationText, durationUnits, isDuration } from "/duration.js";
-import { button } from "/widgets.js";
+// Forms built from field descriptions, which have the shape of the rows of the cluster's settings tables:
+//   { key, label, type, control, unit, choices, min, max, default, unset, nullable, help }, plus { value, required, optional, advanced }.
+// A list of fields may also hold lists, false, and functions that get the values of the preceding fields and return any of these.
+//
+// The input lives in a `draft`, by key, and only for the fields that the user has touched. The other fields follow their `value`.
+// A control converts between a value and what the draft holds:
+//   initial(spec) => held    render(spec, held, set, props) => elements    parse(spec, held) => value, "" if empty
+//   show(spec, value) => text    holds(spec, held) => whether the choice is still offered    group: it has several inputs
+import { BASIC, unsetWord } from "/control-basic.js";
+import { PLACES } from "/control-files.js";
+import { PER_NODE } from "/control-nodes.js";
+import { PICKERS } from "/control-pick.js";
+import { TIMED } from "/control-time.js";
+import { h, show } from "/dom.js";
+import { isQuantity } from "/quantity.js";
+import { clearLookups, lookupsSettled, redraw } from "/query.js";
+import { isUploading } from "/upload.js";
+import { button, notice } from "/widgets.js";
+import { formError, sentence } from "/words.js";
 
-const GIB = 2 ** 30, BLOCK = 4096;
+const CONTROLS = { ...BASIC, ...PICKERS, ...TIMED, ...PER_NODE, ...PLACES };
+const controlOf = (spec) => CONTROLS[spec.control] || (isQuantity(spec) ? CONTROLS.quantity : CONTROLS[spec.type]) || CONTROLS.text;
 
-function pairs(text) {
-  return Object.fromEntries(text.split("\n").filter((line) => line.trim()).map((line, i) => {
-    const at = line.indexOf("=");
-    if (at < 1) throw new Error(`line ${i + 1} must have the form NAME=VALUE`);
-    return [line.slice(0, at).trim(), line.slice(at + 1)];
-  }));
+export const same = (a, b) => JSON.stringify(a ?? null) === JSON.stringify(b ?? null);
+export const pick = (values, keys) => Object.fromEntries(keys.map((key) => [key, values[key]]));
+export const fieldError = (key, text) => Object.assign(new Error(text), { key });
+
+// A row of a settings table as a field. A rare setting is folded away unless it differs from its default.
+export const tableField = (row, value = row.default) => ({ ...row, value, advanced: !row.common && !row.required && same(value, row.default) });
+
+// A value in words; "" if it is not set.
+export function valueText(spec, value) {
+  const empty = value === null || value === undefined || value.length === 0;
+  return (!empty && (controlOf(spec).show?.(spec, value) ?? String(value))) || unsetWord(spec) || "";
 }
 
-function integer(text) {
-  if (!/^\s*\d{1,15}\s*$/.test(text)) throw new Error(`expected a whole number, not "${text}"`);
-  return Number(text);
-}
-
-function gib(text) {
-  if (!(Number.isFinite(Number(text)) && Number(text) > 0)) throw new Error(`expected a positive number of GiB, not "${text}"`);
-  return Math.ceil(Number(text) * GIB / BLOCK) * BLOCK;
-}
-
-const words = (text) => text.split(/[\s,]+/).filter(Boolean);
-const PARSERS = { integer, gib, pairs, list: words, nodes: words };
-const options = (spec) => spec.choices.map((choice) => (Array.isArray(choice) ? choice : [choice, choice]));
-
-// What the field's control holds: the user's input, or else the initial value.
-function entered(spec, draft) {
-  const { key, type, value } = spec;
-  if (key in draft) return draft[key];
-  if (type === "boolean") return Boolean(value);
-  if (value === undefined || value === null) return type === "choice" && spec.choices.length ? options(spec)[0][0] : "";
-  if (type === "pairs") return Object.entries(value).map((pair) => pair.join("=")).join("\n");
-  if (type === "gib") return String(value / GIB);
-  if (isDuration(spec)) return durationText(value, spec);
-  return Array.isArray(value) ? value.join(", ") : String(value);
+function held(spec, draft) {
+  const control = controlOf(spec);
+  return spec.key in draft && (control.holds?.(spec, draft[spec.key]) ?? true) ? draft[spec.key] : control.initial(spec);
 }
 
 function parse(spec, draft) {
-  const text = entered(spec, draft);
   try {
-    if (text === "" && spec.required) throw new Error("a value is required");
-    if (text === "" && spec.nullable) return null;
-    if (text === "" && spec.optional) return undefined;
-    if (isDuration(spec)) return durationParse(text, spec);
-    return PARSERS[spec.type] ? PARSERS[spec.type](text) : text;
+    const value = controlOf(spec).parse(spec, held(spec, draft));
+    if (spec.required && value.length === 0) throw new Error("a value is required");
+    if (value === "" && spec.nullable) return null;
+    if (value === "" && spec.optional) return undefined;
+    if (value === "" && spec.type === "integer") throw new Error("a number is required");
+    return value;
   } catch (e) {
-    throw new Error(`${spec.label}: ${e.message}.`);
+    throw fieldError(spec.key, `${spec.label}: ${e.message}`);
   }
 }
 
-// Typed values by key. Throws an error that names the field; the cluster checks the ranges.
-export const read = (specs, draft) => Object.fromEntries(specs.map((spec) => [spec.key, parse(spec, draft)]));
-
-function control(spec, value, props) {
-  if (spec.type === "boolean") return h("input", { ...props, type: "checkbox", checked: value });
-  if (spec.type === "password") return h("input", { ...props, type: "password", autocomplete: "new-password", value });
-  if (spec.type === "choice") return h("select", props, options(spec).map(([key, text]) => h("option", { value: key, selected: key === value }, text)));
-  if (["pairs", "prose"].includes(spec.type)) return h("textarea", { ...props, rows: 4 }, value);
-  return [h("input", { ...props, value, inputmode: isDuration(spec) ? undefined : { integer: "numeric", gib: "decimal" }[spec.type], list: spec.suggestions && `${props.id}-list` }),
-    spec.suggestions ? h("datalist", { id: `${props.id}-list` }, spec.suggestions.map((text) => h("option", { value: text }))) : null];
+// { specs, values } for the input so far. A field whose input is wrong has no value.
+export function resolve(fields, draft, values = {}) {
+  const specs = fields.flatMap((entry) => {
+    if (typeof entry === "function" || Array.isArray(entry)) return resolve(Array.isArray(entry) ? entry : [entry(values)], draft, values).specs;
+    if (!entry) return [];
+    try {
+      values[entry.key] = parse(entry, draft);
+    } catch { /* read() reports it */ }
+    return [entry];
+  });
+  return { specs, values };
 }
 
-// Input is stored in draft[spec.key].
-export function field(spec, draft, changed = () => {}) {
-  const id = `field-${spec.key}`, check = spec.type === "boolean", unit = spec.type === "gib" ? "GiB" : isDuration(spec) ? durationUnits(spec) : spec.unit;
-  const store = (e) => {
-    draft[spec.key] = check ? e.target.checked : e.target.value;
-    changed();
+// { specs, values, changed }, once all lists have arrived. Throws an error with the `key` of the first wrong field.
+export async function read(fields, draft) {
+  await lookupsSettled(() => resolve(fields, draft));
+  if (isUploading()) throw new Error("wait until the upload has finished");
+  const { specs } = resolve(fields, draft), values = Object.fromEntries(specs.map((spec) => [spec.key, parse(spec, draft)]));
+  return { specs, values, changed: specs.filter((spec) => spec.key in draft && !same(values[spec.key], resolve([spec], {}).values[spec.key])).map((spec) => spec.key) };
+}
+
+// form: { id, draft, error, changed }. `error` is the result of formError().
+function field(spec, form) {
+  const control = controlOf(spec), id = `${form.id}-${spec.key}`, error = form.error?.key === spec.key && form.error.text;
+  const described = [error && `${id}-error`, spec.help && `${id}-help`].filter(Boolean).join(" ") || null;
+  const set = (input) => {
+    form.draft[spec.key] = input;
+    if (error) form.error = null;
+    (form.changed || redraw)();
   };
-  const label = h("label", { for: id }, spec.label, unit && ` (${unit})`);
-  const input = control(spec, entered(spec, draft), { id, name: spec.key, autocomplete: "off", spellcheck: "false",
-    "aria-describedby": spec.help && `${id}-help`, oninput: store, onchange: store });
+  const input = control.render(spec, held(spec, form.draft), set, { id, name: spec.key, "aria-describedby": described, "aria-invalid": error && "true" });
+  const notes = [spec.help && h("small", { id: `${id}-help`, "data-key": "help" }, sentence(spec.help)), error && h("p", { id: `${id}-error`, class: "error", role: "alert", "data-key": "error" }, error)];
+  const props = { class: `field${spec.type === "boolean" ? " check" : ""}${spec.narrow ? " narrow" : ""}`, "data-key": `field-${spec.key}` };
 
-  return h("p", { class: check ? "field check" : "field", "data-key": id }, check ? [input, label] : [label, input],
-    spec.help && h("small", { id: `${id}-help` }, spec.help));
+  if (control.group) return h("fieldset", { ...props, "aria-describedby": described }, h("legend", null, spec.label), input, notes);
+  const label = h("label", { for: id }, spec.label);
+  return h("div", props, spec.type === "boolean" ? [input, label] : [label, input], notes);
 }
+
+// `between` stands after the common fields.
+export function fieldList(specs, form, between) {
+  const folded = specs.some((spec) => !spec.advanced) ? specs.filter((spec) => spec.advanced) : [];
+  return [specs.filter((spec) => !folded.includes(spec)).map((spec) => field(spec, form)), between,
+    folded.length > 0 && h("details", { class: "more", "data-key": "more" }, h("summary", null, "More options"), folded.map((spec) => field(spec, form))),
+    form.error && !specs.some((spec) => spec.key === form.error.key) && h("p", { class: "error", role: "alert", tabindex: -1, "data-key": "error" }, form.error.text)];
+}
+
+// Moves the focus to the field that has the error. Call it after the form was drawn.
+export function errorFocus(within) {
+  const message = within.querySelector(".field > .error") || within.querySelector(".error[tabindex]");
+  if (!message) return;
+  message.closest("details")?.setAttribute("open", "");
+  (message.closest(".field")?.querySelector("input, select, textarea") || message).focus();
+  message.scrollIntoView({ block: "nearest" });
+}
+
+let dialogs = 0;
 
 export function openDialog(title, ...content) {
-  const dialog = h("dialog", { "aria-label": title }, h("h2", null, title), content);
-  dialog.addEventListener("close", () => dialog.remove());
+  const id = `dialog${++dialogs}`, opener = document.activeElement?.closest(".menu")?.firstChild;
+  const dialog = h("dialog", { id, "aria-labelledby": `${id}-title` }, h("h2", { id: `${id}-title` }, title), content);
+  dialog.addEventListener("close", () => {
+    dialog.remove();
+    if (!document.querySelector("dialog")) opener?.focus(); // the menu has closed, so the browser cannot return to its item
+  });
   document.body.append(dialog);
   dialog.showModal();
   return dialog;
@@ -91,26 +125,46 @@ export function openDialog(title, ...content) {
 
 export function infoDialog(title, ...content) {
   const dialog = openDialog(title, content, h("div", { class: "actions" }, button("Close", () => dialog.close())));
+  return dialog;
 }
 
-// submit(values, changedKeys) may throw: the dialog then shows the error and keeps the input.
-export function formDialog({ title, words: intro, content, fields = [], does = "Save", danger, submit }) {
-  const draft = {}, error = h("p", { class: "error", role: "alert", hidden: true });
-  const go = h("button", { type: "submit", class: danger ? "danger" : "primary" }, does);
-  const onsubmit = async (event) => {
-    event.preventDefault();
-    go.disabled = error.hidden = true;
-    try {
-      await submit(read(fields, draft), fields.filter((spec) => entered(spec, draft) !== entered(spec, {})).map((spec) => spec.key));
-      dialog.close();
-    } catch (e) {
-      error.textContent = e.message;
-      go.disabled = error.hidden = false;
-      error.scrollIntoView({ block: "nearest" });
-    }
-  };
-  const dialog = openDialog(title, intro && h("p", null, intro), content, h("form", { onsubmit }, fields.map((spec) => field(spec, draft)), error,
-    h("div", { class: "actions" }, button("Cancel", () => dialog.close()), go)));
-}
+// The dialog stays open until submit(values, changedKeys) has resolved, and shows what that throws. Without `submit` it only informs.
+// `words` and `content` are fixed; preview(values) is drawn again with the form. ready(values) can hold the button back.
+export function formDialog({ title, words, content, fields = [], preview, ready = () => true, does = "Save", danger, wide, submit }) {
+  if (!document.querySelector("dialog")) clearLookups();
+  const body = h("form", { novalidate: true, onsubmit: (event) => { event.preventDefault(); send(); } });
+  const dialog = openDialog(title, words && h("p", null, words), content, body), form = { id: dialog.id, draft: {}, error: null, changed: draw };
+  let busy = false;
 
-export const pick = (values, keys) => Object.fromEntries(keys.map((key) => [key, values[key]]));
+  function draw() {
+    const { specs, values } = resolve(fields, form.draft), risky = typeof danger === "function" ? danger(values) : danger;
+    show(body, fieldList(specs, form, preview && h("div", { "data-key": "preview" }, preview(values))), h("div", { class: "actions", "data-key": "actions" },
+      busy && h("span", { class: "quiet", role: "status" }, "Waiting for the cluster…"),
+      button(submit && !busy ? "Cancel" : "Close", () => dialog.close(), { "data-key": "cancel" }),
+      submit && h("button", { type: "submit", class: risky ? "danger" : "primary", "aria-disabled": (busy || !ready(values)) && "true", "data-key": "submit" }, typeof does === "function" ? does(values) : does)));
+  }
+
+  function refused(error) {
+    const { specs, values } = resolve(fields, form.draft);
+    form.error = formError(error, specs, values);
+    busy = false;
+    if (!dialog.open) return notice(`${title}: ${form.error.text}`, "bad");
+    draw();
+    errorFocus(body);
+  }
+
+  function send() {
+    if (!submit || busy || !ready(resolve(fields, form.draft).values)) return;
+    busy = true;
+    form.error = null;
+    draw();
+    read(fields, form.draft).then(({ values, changed }) => submit(values, changed)).then(() => dialog.close(), refused);
+  }
+
+  dialog.classList.toggle("wide", Boolean(wide));
+  addEventListener("drawn", draw);
+  dialog.addEventListener("close", () => removeEventListener("drawn", draw));
+  draw();
+  (danger === true ? body.querySelector("[data-key=cancel]") : body.querySelector("input, select, textarea, [type=submit], button")).focus({ preventScroll: true });
+  return dialog;
+}

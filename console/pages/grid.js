@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 // A table with a filter, sorting and pages. Only the visible page is rendered, whatever the number of rows.
+import { parameter, parameterSet } from "/address.js";
 import { h } from "/dom.js";
 import { redraw } from "/query.js";
 import { button, table } from "/widgets.js";
@@ -8,6 +9,8 @@ const PAGE_ROWS = 50;
 const collator = new Intl.Collator(undefined, { numeric: true });
 const compare = (a, b) => (typeof a === "number" ? a - b : collator.compare(a || "", b || ""));
 const views = new Map();
+
+addEventListener("hashchange", () => views.clear());
 
 function update(view, changes) {
   Object.assign(view, { page: 0 }, changes);
@@ -23,11 +26,16 @@ function pager(view, total) {
 }
 
 // columns: as for table(), with a fourth member, row => sort key. text(row) is what the filter searches.
-// tools(matchingRows) adds controls beside the filter. `id` names the filter and order that are remembered.
-export function grid({ label, id = label, columns, rows, text, empty, tools = () => null, sort = -1, direction = 1 }) {
-  if (!views.has(id)) views.set(id, { filter: "", sort, direction, page: 0 });
+// tools(matchingRows) adds controls beside the filter. `id` names the filter and order that are remembered while the page is open.
+// The filter is part of the page's address, under the name `addressed`.
+export function grid({ label, id = label, addressed = "filter", columns, rows, text, empty, tools = () => null, sort = -1, direction = 1 }) {
+  if (!views.has(id)) views.set(id, { filter: addressed ? parameter(addressed) : "", sort, direction, page: 0 });
   const view = views.get(id), terms = view.filter.toLowerCase().split(/\s+/).filter(Boolean);
   const matching = rows.filter((row) => terms.every((term) => text(row).toLowerCase().includes(term)));
+  const filterSet = (e) => {
+    if (addressed) parameterSet(addressed, e.target.value);
+    update(view, { filter: e.target.value });
+  };
 
   if (view.sort >= 0) {
     const key = columns[view.sort][3];
@@ -37,8 +45,8 @@ export function grid({ label, id = label, columns, rows, text, empty, tools = ()
   const order = { column: view.sort, direction: view.direction, by: (i) => update(view, { sort: i, direction: i === view.sort ? -view.direction : 1 }) };
 
   return h("div", { class: "grid", "data-key": `grid-${id}` },
-    h("div", { class: "tools" }, h("input", { type: "search", name: "filter", value: view.filter, placeholder: "Filter", "aria-label": `Filter: ${label}`,
-      oninput: (e) => update(view, { filter: e.target.value }) }), tools(matching)),
+    h("div", { class: "tools" }, rows.length > 0 && h("input", { type: "search", name: "filter", value: view.filter, placeholder: "Filter", "aria-label": `Filter: ${label}`,
+      oninput: filterSet }), tools(matching)),
     table(label, columns, matching.slice(view.page * PAGE_ROWS, (view.page + 1) * PAGE_ROWS), rows.length ? "Nothing matches the filter." : empty, order),
     pager(view, matching.length));
 }

@@ -6,14 +6,16 @@ import { bytes, count, span } from "/format.js";
 import { grid } from "/grid.js";
 import { STEP, activity, attempt, isRemote, members, restart, run, update, wizard } from "/import-state.js";
 import { submit } from "/plan.js";
-import { loaded, query, refresh } from "/query.js";
+import { errorText, loaded, query, refresh } from "/query.js";
 import { recentTasks } from "/tasks.js";
-import { badge, button, facts, link } from "/widgets.js";
+import { action, badge, button, facts, link } from "/widgets.js";
+import { consoleWords } from "/words.js";
 
+const BUSY = "a request is under way";
 const TONES = { new: "off", copying: "busy", queued: "busy", ready: "good", imported: "good", interrupted: "warn" };
 export const stateBadge = (state) => badge(TONES[state] || "bad", state);
 export const importStatus = (s) => query("import-status", {}, JSON.stringify([s.jobs.map((job) => job.id), s.vms.length]));
-export const warnings = (reply) => reply.warnings.map((text) => h("p", { class: "error" }, text));
+export const warnings = (reply) => reply.warnings.map(errorText);
 
 const time = (seconds) => (seconds === undefined ? "unknown" : span(1000 * seconds));
 const named = (vm, name = vm.name) => [name, vm.title !== vm.name && h("small", { class: "quiet" }, " ", vm.title)];
@@ -49,8 +51,8 @@ export function abandon(imports) {
 }
 
 function findings(vm) {
-  return [vm.problems.map((text) => h("p", { class: "loss" }, text)),
-    vm.risks.length > 0 && h("details", null, h("summary", null, count(vm.risks.length, "risk")), h("ul", null, vm.risks.map((text) => h("li", null, text))))];
+  return [vm.problems.map((text) => h("p", { class: "loss" }, consoleWords(text))),
+    vm.risks.length > 0 && h("details", null, h("summary", null, count(vm.risks.length, "risk")), h("ul", null, vm.risks.map((text) => h("li", null, consoleWords(text)))))];
 }
 
 const unlessImported = (cell) => (vm) => (vm.state === "imported" ? "–" : cell(vm));
@@ -73,12 +75,12 @@ function planShow(plan) {
 
 export function planStep() {
   const { vms, options } = wizard(), plan = query("import-plan", members(vms, { shutdown: isRemote() && !options.warm }));
-  const props = { class: "primary", disabled: activity.busy || plan.loading || !plan.reply || plan.reply.blocked === vms.length };
+  const props = { primary: true, blocked: (activity.busy && BUSY) || ((plan.loading || !plan.reply) && "there is no plan yet") || (plan.reply.blocked === vms.length && "every VM is blocked") };
 
   return [loaded(plan, planShow), h("div", { class: "actions pager" },
-    button("Back", () => update({ step: STEP.options })), button("Plan again", refresh, { disabled: plan.loading }),
+    button("Back", () => update({ step: STEP.options })), button("Plan again", refresh, { disabled: Boolean(plan.loading) }),
     vms.some((vm) => vm.result || vm.state !== "new") && button("Show progress", () => update({ step: STEP.copy })),
-    options.warm ? button("Start copying", () => attempt(() => run(vms)), props) : button("Cut over…", () => cutOver(vms, true), props))];
+    options.warm ? action("Start copying", () => attempt(() => run(vms)), props) : action("Cut over…", () => cutOver(vms, true), props))];
 }
 
 // A row for each chosen VM, from its latest task, its record and the cluster's VMs.
@@ -105,7 +107,7 @@ const COPY_COLUMNS = [
   ["State", ({ vm, state, task }) => [stateBadge(state), state === "copying" && h("progress", { max: 100, value: task?.progress, "aria-label": `Progress of ${vm.name}` })], null, (row) => row.state],
   ["Passes", ({ record }) => record?.passes ?? "–", "number"],
   ["Copied", ({ record }) => (record ? bytes(record.bytes) : "–"), "number"],
-  ["Message", (row) => h("span", { class: "loss" }, row.error), "why"],
+  ["Message", (row) => h("span", { class: "loss" }, consoleWords(row.error || "")), "why"],
   ["Actions", (row) => isIdle(row) && h("span", { class: "actions" }, button("Cut over…", () => cutOver([row.vm], !row.record?.passes)), row.record && button("Abandon…", () => abandon([row.record])))],
 ];
 
@@ -114,15 +116,15 @@ function progressShow(rows) {
   // The buttons for all VMs must neither take an abandoned import up again, nor shut down a VM that has no copy.
   const vms = idle.filter((row) => row.state !== "new" || !row.vm.result).map((row) => row.vm);
   const ready = warm ? idle.filter((row) => row.record?.state === "ready").map((row) => row.vm) : vms;
-  const disabled = activity.busy || !vms.length;
+  const blocked = (activity.busy && BUSY) || (!vms.length && "each VM is being copied, or is imported");
 
   return [h("p", { role: "status" }, `${rows.filter((row) => row.state === "imported").length} of ${count(rows.length, "VM")} imported. The tasks continue if you close this page.`),
     grid({ label: "Progress", columns: COPY_COLUMNS, rows, text: (row) => `${searched(row.vm)} ${row.state}` }),
     h("div", { class: "actions pager" },
       button("Close", () => restart()), button("Show the plan", () => { update({ step: STEP.plan }); refresh(); }),
-      button("Abandon all…", () => abandon(records), { disabled: disabled || !records.length }),
-      warm && button("Copy the changes", () => attempt(() => run(vms)), { disabled }),
-      button(warm ? "Cut over all that are ready…" : "Cut over all…", () => cutOver(ready, !warm), { class: "primary", disabled: disabled || !ready.length }))];
+      action("Abandon all…", () => abandon(records), { blocked: blocked || (!records.length && "no VM has a copy") }),
+      warm && action("Copy the changes", () => attempt(() => run(vms)), { blocked }),
+      action(warm ? "Cut over all that are ready…" : "Cut over all…", () => cutOver(ready, !warm), { primary: true, blocked: blocked || (!ready.length && "no VM is ready") }))];
 }
 
 export const copyStep = (s) => loaded(recentTasks(s), ({ tasks }) => loaded(importStatus(s), (status) => [warnings(status), progressShow(progressRows(s, tasks, status.imports))]));

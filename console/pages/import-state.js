@@ -3,7 +3,7 @@
 import { ask, me } from "/api.js";
 import { redraw, refresh } from "/query.js";
 
-const KEY = "import-wizard";
+const KEY = "import-wizard-2"; // numbered by the shape of the draft
 export const STEP = { source: 0, vms: 1, options: 2, plan: 3, copy: 4 };
 
 // vms: the chosen rows of import-list, each with its latest `result`. options: members of import-run.

@@ -1,39 +1,45 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 // The wizard that imports many VMs of one source, and the imports in progress. One file is imported by create.js.
+import { ALLOW, withAllow } from "/allow.js";
 import { ask, mayChange } from "/api.js";
+import { LISTS, nameField, namesOf, volumeField } from "/choices.js";
+import { thinField } from "/disk-files.js";
 import { h } from "/dom.js";
-import { field, formDialog, read } from "/form.js";
+import { errorFocus, fieldList, formDialog, read, resolve } from "/form.js";
 import { bytes, clock, mib } from "/format.js";
 import { grid } from "/grid.js";
+import { osField } from "/guest-os.js";
 import { abandon, copyStep, importStatus, planStep, stateBadge, warnings } from "/import-copy.js";
-import { STEP, activity, attempt, isRemote, restart, update, wizard } from "/import-state.js";
-import { loaded, query, refresh } from "/query.js";
-import { ADAPT, ALLOW, os, thin } from "/sources.js";
-import { volumeField } from "/storage.js";
-import { button, heading, section, wizardSteps } from "/widgets.js";
+import { STEP, activity, isRemote, restart, update, wizard } from "/import-state.js";
+import { effects } from "/plan.js";
+import { errorText, loaded, query, redraw, refresh } from "/query.js";
+import { ADAPT } from "/sources.js";
+import { action, button, heading, section, wizardSteps } from "/widgets.js";
+import { formError } from "/words.js";
 
 export const title = () => "Import VMs";
 
-const CONNECTION = [
-  { key: "name", label: "Name", required: true, help: "Your name for this source, as vcenter" },
-  { key: "url", label: "Address", required: true, help: "https://HOST, or ssh://HOST for an ESXi host" },
-  { key: "user", label: "User", required: true }, { key: "password", label: "Password", type: "password", required: true },
-  { key: "ca", label: "CA certificate", type: "prose", optional: true, help: "PEM text. Without it, you confirm the server's fingerprint" }];
-const DIRECTORY = { key: "directory", label: "Directory", required: true, help: "Mounted on this node below /mnt, /media or /srv; or VOLUME/PATH" };
+const connection = (sources) => [
+  { key: "url", label: "Address", required: true, placeholder: "esxi.example.com", help: "Of the ESXi host or vCenter. For SSH to an ESXi host, begin with ssh://" },
+  { key: "user", label: "User", required: true, value: "root" }, { key: "password", label: "Password", type: "password", required: true },
+  nameField("vsphere", namesOf(sources), { advanced: true, help: "Your name for this source" }),
+  { key: "ca", label: "CA certificate", type: "prose", optional: true, advanced: true, help: "PEM text. Without it, you confirm the server's fingerprint" }];
+const DIRECTORY = { key: "directory", label: "Directory", control: "directory", volumes: true, required: true };
+const form = { id: "field", error: null, changed: update, get draft() { return wizard().draft; } };
 
 function sourceChoose(source) {
-  if (source !== wizard().source) restart({ source, draft: source.includes("/") ? { from: "", directory: source } : { from: source } });
+  if (source !== wizard().source) restart({ source, draft: source.includes("/") ? { ...wizard().draft, from: "" } : { from: source } });
   update({ step: STEP.vms });
   refresh();
 }
 
 async function sourceAdd(values) {
-  await ask("import-source-add", values);
+  await ask("import-source-add", { ...values, url: values.url.includes("://") ? values.url : `https://${values.url}` });
   sourceChoose(values.name);
 }
 
-function connect() {
-  formDialog({ title: "Connect to ESXi or vCenter", does: "Connect", fields: CONNECTION, submit: (values) => sourceAdd(values).catch((e) => {
+function connect(sources) {
+  formDialog({ title: "Connect to ESXi or vCenter", does: "Connect", fields: connection(sources), submit: (values) => sourceAdd(values).catch((e) => {
     const { fingerprint } = e.reply || {};
     if (!fingerprint) throw e;
     formDialog({ title: "Trust this server?", does: "Trust and connect", submit: () => sourceAdd({ ...values, ca: undefined, fingerprint }),
@@ -43,26 +49,33 @@ function connect() {
 }
 
 function sourceRemove(name) {
-  formDialog({ title: `Remove source ${name}?`, does: "Remove", danger: true, words: "Its password is deleted. Finish or abandon its imports first.",
+  formDialog({ title: `Remove source ${name}?`, does: "Remove", danger: true, content: effects("Deletes the stored password.", "The cluster refuses while an import uses the source."),
     submit: () => ask("import-source-remove", { name }).then(() => { restart(); refresh(); }) });
 }
 
-function stepForm(content, before, next) {
-  return h("form", { id: "wizard", "data-key": `step-${wizard().step}`, onsubmit: (e) => { e.preventDefault(); attempt(next); } }, content,
-    h("div", { class: "actions" }, before, h("button", { type: "submit", class: "primary" }, "Next")));
+// next(values) goes on to the following step.
+function stepForm(fields, before, next) {
+  const onsubmit = async (e) => {
+    e.preventDefault();
+    form.error = null;
+    await read(fields, form.draft).then(({ values }) => next(values)).catch((error) => {
+      form.error = formError(error, resolve(fields, form.draft).specs);
+      addEventListener("drawn", () => errorFocus(e.target), { once: true });
+      redraw();
+    });
+  };
+  return h("form", { id: "wizard", novalidate: true, "data-key": `step-${wizard().step}`, onsubmit }, fieldList(resolve(fields, form.draft).specs, form),
+    h("div", { class: "actions", "data-key": "actions" }, before, h("button", { type: "submit", class: "primary" }, "Next")));
 }
 
-const fields = (specs) => specs.map((spec) => field(spec, wizard().draft, update));
 const back = () => button("Back", () => update({ step: wizard().step - 1 }));
 
 function sourceForm({ sources }) {
-  const from = { key: "from", label: "Source", type: "choice", choices: [...sources.map((x) => [x.name, `${x.name} (${x.url})`]), ["", "A mounted datastore or Hyper-V share"]] };
-  const name = read([from], wizard().draft).from, specs = name ? [from] : [from, DIRECTORY];
+  const fields = [{ key: "from", label: "Source", type: "choice", choices: [...sources.map((x) => [x.name, `${x.name} (${x.url})`]), ["", "A mounted datastore or Hyper-V share"]] }, ({ from }) => !from && DIRECTORY];
+  const name = resolve(fields, form.draft).values.from;
 
-  return stepForm(fields(specs), [button("Connect to ESXi or vCenter…", connect), name && button("Remove source…", () => sourceRemove(name))], () => {
-    const values = read(specs, wizard().draft);
-    sourceChoose(values.from || values.directory.trim());
-  });
+  return [h("div", { class: "actions" }, action("Connect to ESXi or vCenter…", () => connect(sources)), name && action("Remove source…", () => sourceRemove(name))),
+    stepForm(fields, null, ({ from, directory }) => sourceChoose(from || (directory.includes("/") ? directory : `${directory}/`)))];
 }
 
 function vmTable(reply) {
@@ -83,29 +96,31 @@ function vmTable(reply) {
     ["Memory", (vm) => (vm.memory_mib ? mib(vm.memory_mib) : "unknown"), "number"],
     ["ID", (vm) => [vm.id, vm.problems.map((text) => h("p", { class: "loss" }, text))], "why"]];
 
-  return [warnings(reply), grid({ label: "VMs of the source", columns, rows: reply.vms, empty: "No VM was found.", text: (vm) => [vm.title, vm.id, vm.state, ...vm.networks].join(" "),
+  return [warnings(reply), grid({ label: "VMs of the source", addressed: false, columns, rows: reply.vms, empty: "No VM was found.", text: (vm) => [vm.title, vm.id, vm.state, ...vm.networks].join(" "),
     tools: (matching) => h("label", { class: "select" }, checkbox("Select all", matching.filter((vm) => vm.state !== "imported")), `Select all (${chosen.size} chosen)`) })];
 }
 
 const vmStep = () => [loaded(query("import-list", { source: wizard().source }), vmTable), h("div", { class: "actions pager" }, back(),
-  button("Next", () => update({ step: STEP.options }), { class: "primary", disabled: !wizard().vms.length }))];
+  action("Next", () => update({ step: STEP.options }), { primary: true, local: true, blocked: !wizard().vms.length && "select a VM first" }))];
 
 // The key stays with the network when the selection changes. "*" takes the NICs whose network has no name.
-function networkFields(s) {
-  const targets = Object.keys(s.bridges);
+// A network of the same name is preselected. Nothing else is, because a wrong guess would connect a VM to the wrong VLAN.
+function networkFields() {
+  const list = LISTS.network(), rows = [["", "Choose…"], ...list.rows, ["none", "No NIC"]];
   return [...new Set(wizard().vms.flatMap((vm) => vm.networks))].sort().map((network) => ({
-    key: `network-${encodeURIComponent(network)}`, network: network || "*", label: network ? `Network “${network}”` : "Unnamed networks", required: true,
-    value: targets.includes(network) ? network : "", suggestions: [...targets, "none"], help: "A network, switch or bridge of this cluster; none leaves the NICs out" }));
+    key: `network-${encodeURIComponent(network)}`, network: network || "*", label: network ? `Network “${network}”` : "Unnamed networks", required: true, control: "network", list: { ...list, rows },
+    value: list.rows.find(([name]) => name.toLowerCase() === network.toLowerCase())?.[0] }));
 }
 
-function optionStep(s) {
+function optionStep() {
   const warm = { key: "warm", label: "Copy while the VMs run", type: "boolean", value: true,
     help: isRemote() ? "Takes a snapshot of each source VM" : "First take a snapshot or checkpoint of each source VM" };
-  const networks = networkFields(s), options = [volumeField(s), warm, ...thin(s), ADAPT, ...os(s, "Same as the source"), ALLOW];
+  const system = osField({ empty: "Same as the source", advanced: true, accepts: (os) => !os.startsWith("windows-") });
 
-  return stepForm(fields([...networks, ...options]), back(), () => {
-    const targets = read(networks, wizard().draft), map = networks.map((spec) => `${spec.network}=${targets[spec.key].trim()}`).join(",");
-    update({ options: { ...read(options, wizard().draft), map: map || undefined }, step: STEP.plan });
+  return stepForm([networkFields, volumeField(), warm, thinField, ADAPT, system, ALLOW], back(), (values) => {
+    const networks = networkFields(), map = networks.map((spec) => `${spec.network}=${values[spec.key]}`).join(",");
+    const options = Object.fromEntries(Object.entries(values).filter(([key]) => !networks.some((spec) => spec.key === key)));
+    update({ options: { ...withAllow(options), map: map || undefined }, step: STEP.plan });
     refresh();
   });
 }
@@ -131,6 +146,6 @@ export function view({ status: s }) {
   if (!mayChange()) return [heading(title()), inProgress(s)];
   const { step } = wizard();
 
-  return [heading(title()), wizardSteps(STEPS, step), activity.error && h("p", { class: "error", role: "alert", "data-key": "error" }, activity.error),
-    h("div", { "data-key": `import-${step}` }, STEPS[step][1](s)), step === STEP.source && inProgress(s)];
+  return [heading(title()), wizardSteps(STEPS, step), activity.error && h("div", { "data-key": "error" }, errorText(activity.error)),
+    h("div", { class: "panel", "data-key": `import-${step}` }, STEPS[step][1](s)), step === STEP.source && inProgress(s)];
 }

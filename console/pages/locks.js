@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 // The file locks of one volume, on all nodes.
 import { h } from "/dom.js";
-import { loaded, query, refresh } from "/query.js";
+import { loaded, query, refresh, silentNodes } from "/query.js";
 import { button, link, section, table } from "/widgets.js";
 
 const COLUMNS = [
@@ -15,8 +15,8 @@ const COLUMNS = [
 
 export const lockList = (volume) => section("File locks", "locks",
   h("div", { class: "tools" }, button("Refresh", refresh)),
-  loaded(query("volume-locks"), ({ nodes, silent }) => [
+  loaded(query("volume-locks"), ({ nodes, ...reply }) => [
     table("File locks", COLUMNS, nodes.flatMap(({ node, locks }) => locks.filter((lock) => lock.volume === volume).map((lock) => ({ ...lock, node }))), "No locks were reported."),
     ...nodes.filter(({ more }) => more).map(({ node, more }) => h("p", null, `Node ${node} has ${more} more locks that are not listed.`)),
-    ...Object.entries(silent).map(([node, cause]) => h("p", { class: "error" }, `The locks of node ${node} are unknown: ${cause}`)),
+    silentNodes(reply, "The locks"),
   ]));

@@ -1,39 +1,37 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 // One node: what runs there, and taking it out of service without harm.
+import { address } from "/address.js";
 import { mayChange } from "/api.js";
 import { h } from "/dom.js";
 import { eventList, eventsOf } from "/events.js";
 import { count, list, mib, stateFor } from "/format.js";
-import { change, confirm } from "/plan.js";
+import { changeButton, requestButton } from "/plan.js";
 import { usage } from "/usage.js";
 import { vmList } from "/vms.js";
-import { button, facts, link, menu, meter, moved, section, state, tabs } from "/widgets.js";
+import { facts, link, menu, meter, moved, section, state, tabs } from "/widgets.js";
 import { why } from "/why.js";
+import { consoleWords } from "/words.js";
 
 export const title = ({ name }) => `Node ${name}`;
 
 const drains = new Map(); // how many VMs a node had when its drain began here
 
-function actions(n) {
-  const name = n.name;
+function actions(s, n) {
+  const name = n.name, subject = `Node ${name}`, members = { name };
   if (!mayChange()) return null;
-  const away = ["paused", "draining"].includes(n.state) || n.pause || n.keep_out;
+  const away = ["paused", "draining"].includes(n.state) || n.pause || n.keep_out, notUp = n.state !== "up" && `the node is ${n.state}`;
 
   return h("div", { class: "actions" },
-    away ? button("Resume", () => change(`Node ${name}`, "node-resume", { name }), { class: "primary" })
-      : button("Drain…", async () => {
-        drains.set(name, 0);
-        await confirm({ title: `Drain node ${name}?`, verb: "node-pause", members: { name, drain: true }, planned: true, gentle: true, does: "Drain the node",
-          words: "VMs and volume ownership move to other nodes. The node stays paused until you resume it." });
-      }, { class: "primary" }),
-    away ? null : button("Pause", () => change(`Node ${name}`, "node-pause", { name }), { title: "Keep the running VMs, but place no new VMs on this node" }),
-    button("Simulate failure…", () => confirm({ title: `If node ${name} lost its power now`, verb: "node-fail", members: { name }, planned: true,
-      words: "Only a forecast: this never cuts a node's power." })),
-    button("Fence…", () => confirm({ title: `Fence node ${name}?`, verb: "node-fence", members: { name }, planned: true, does: "Fence the node",
-      words: "The node loses access to all volumes and is powered off if it has a fence device. Its VMs restart on other nodes." }), { class: "danger quiet" }),
+    away && changeButton("Resume", subject, "node-resume", members, { primary: true }),
+    requestButton("Drain", { title: `Drain node ${name}?`, does: "Drain the node", verb: "node-pause", members: { name, drain: true }, planned: true, primary: !away,
+      blocked: n.state === "paused" ? n.drain && "the node is drained" : notUp, words: "VMs and volume ownership move to other nodes. The node stays paused until you resume it." }),
     menu("More",
-      away && button("Resume with failback", () => change(`Node ${name}`, "node-resume", { name, failback: true })),
-      button("Remove…", () => confirm({ title: `Remove node ${name} from the cluster?`, verb: "node-remove", members: { name }, planned: true, does: "Remove" }))));
+      changeButton("Pause", subject, "node-pause", members, { blocked: notUp }),
+      changeButton("Resume with failback", subject, "node-resume", { name, failback: true }, { blocked: !away && "the node is not paused" }),
+      requestButton("Simulate failure", { title: `If node ${name} lost its power now`, does: "", verb: "node-fail", members, planned: true, words: "Only a forecast: this never cuts a node's power." }),
+      requestButton("Fence", { title: `Fence node ${name}?`, does: "Fence the node", verb: "node-fence", members, planned: true, danger: true, blocked: s.disarmed && "the cluster is disarmed",
+        words: "The node loses access to all volumes and is powered off if it has a fence device. Its VMs restart on other nodes." }),
+      requestButton("Remove", { title: `Remove node ${name} from the cluster?`, verb: "node-remove", members, planned: true, danger: true, blocked: s.nodes.length === 1 && "the cluster has no other node" })));
 }
 
 function drainProgress(n, vms) {
@@ -49,15 +47,15 @@ function drainProgress(n, vms) {
     moved(vms));
 }
 
-export function view({ status: s, name, tab, live, redraw }) {
+export function view({ status: s, name, tab, rest, live, redraw }) {
   const n = s.nodes.find((x) => x.name === name);
   if (!n) return [h("h1", { tabindex: -1 }, `Node ${name} does not exist`), h("p", null, h("a", { href: "#/" }, "Back to the overview"))];
   const vms = s.vms.filter((v) => v.node === name && v.state !== "stopped");
 
   return [
-    h("div", { class: "title" }, h("h1", { tabindex: -1 }, `Node ${name}`), state("node", n), actions(n)),
+    h("div", { class: "title" }, h("h1", { tabindex: -1 }, `Node ${name}`), state("node", n), actions(s, n)),
     drainProgress(n, vms),
-    tabs(`#/node/${encodeURIComponent(name)}`, tab, [["", "Summary", summary], ["usage", "Usage", () => usage("node", name)]], s, n, vms, live, redraw),
+    tabs(address("node", name), tab, [["", "Summary", summary], ["usage", "Usage", () => usage("node", name, rest[0])]], s, n, vms, live, redraw),
   ];
 }
 
@@ -77,7 +75,7 @@ function summary(s, n, vms, live, redraw) {
         ["Owned volumes", s.volumes.some((v) => v.owner === name) ? s.volumes.filter((v) => v.owner === name).map((v) => h("div", null, link("volume", v.name))) : "none"],
         ["Fence devices", list(s.fence_devices.filter((d) => d.nodes.some((p) => p.node === name)).map((d) => d.name))],
         ["Fast failover", n.fast_failover?.mode],
-        ["For a faster failover", n.fast_failover?.advice || null],
+        ["For a faster failover", consoleWords(n.fast_failover?.advice) || null],
         ["Suspicions", n.fast_failover?.suspicions ? `${n.fast_failover.suspicions}, ${n.fast_failover.mistakes} of them mistaken` : null],
         ["Recent failures", n.losses || null],
       ].filter(([, v]) => v !== null)))),

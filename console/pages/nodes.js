@@ -4,15 +4,16 @@ import { ask } from "/api.js";
 import { h } from "/dom.js";
 import { formDialog, infoDialog } from "/form.js";
 import { mib, span } from "/format.js";
-import { adminActions, button, heading, link, meter, state, table } from "/widgets.js";
+import { linksButton } from "/links.js";
+import { action, adminActions, heading, link, meter, reasonText, state, table } from "/widgets.js";
 
 export const title = () => "Nodes";
 
 export const nodeTable = (s) => table("Nodes", [
-  ["Node", (n) => link("node", n.name)], ["State", (n) => state("node", n)], ["Address", (n) => n.address],
+  ["Node", (n) => link("node", n.name)], ["State", (n) => state("node", n)], ["Address", (n) => n.links.map((l) => h("div", null, l.address))],
   ["VMs", (n) => s.vms.filter((vm) => vm.node === n.name && vm.state !== "stopped").length, "number"], ["CPUs", (n) => n.cpus, "number"],
   ["VM memory", (n) => meter(`memory on ${n.name}`, n.used_mib, n.memory_mib, `${mib(n.used_mib)} of ${mib(n.memory_mib)}`)],
-  ["Version", (n) => n.version], ["Reason", (n) => n.reason, "why"],
+  ["Version", (n) => n.version], ["Reason", reasonText, "why"],
 ], s.nodes, "The cluster has no nodes.");
 
 const joinSteps = (name, { token, address, expires_s }) => infoDialog(`Add node ${name}`, h("ol", { class: "instructions" },
@@ -24,4 +25,5 @@ const add = () => formDialog({ title: "Add node", does: "Create join command",
   fields: [{ key: "name", label: "Host name", required: true, help: "The new node's short host name. Only that node can use the join command" }],
   submit: async ({ name }) => joinSteps(name, await ask("cluster-token", { name })) });
 
-export const view = ({ status: s }) => [heading(title(), adminActions(button("Add node…", add, { class: "primary" }))), nodeTable(s)];
+export const nodeList = (s) => [adminActions(action("Add node…", add, { primary: s.nodes.length < 3 }), linksButton(s)), nodeTable(s)];
+export const view = ({ status: s }) => [heading(title()), nodeList(s)];

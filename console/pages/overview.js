@@ -1,13 +1,17 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 // The whole cluster: what needs somebody, what protects it, and all that is in it.
+import { address } from "/address.js";
+import { mayChange } from "/api.js";
 import { h } from "/dom.js";
 import { changedWords } from "/drill.js";
 import { bytes, count, list, span, stateWords, tone, unreachableSince } from "/format.js";
 import { nodeTable } from "/nodes.js";
+import { missing } from "/setup.js";
 import { isShutDown } from "/site.js";
 import { volumeTable } from "/storage.js";
 import { newVmButton } from "/vms.js";
 import { facts, link, section } from "/widgets.js";
+import { consoleWords } from "/words.js";
 
 export const title = () => "Overview";
 
@@ -16,7 +20,7 @@ const ALERTS_SHOWN = 30, NAMES_SHOWN = 10;
 // Whatever is not as it should be, the worst first: [tone, where, why].
 export function concerns(s) {
   const all = [];
-  const add = (kind, what, why) => all.push({ kind, what, why });
+  const add = (kind, what, why) => all.push({ kind, what, why: consoleWords(why) });
 
   if (!s.quorate || s.missing) add("bad", "Quorum", s.missing || "this partition has no quorum; changes are blocked");
   if (s.witness) {
@@ -53,14 +57,14 @@ export function concerns(s) {
   for (const v of s.vms) if (!["good", "off"].includes(tone("vm", v))) add(tone("vm", v), link("vm", v.name), vmProblem(v));
   for (const v of s.vms) if (v.tolerance && !v.tolerance.protected) add("warn", link("vm", v.name), v.tolerance.reason);
   for (const row of [...(s.backups || []), ...(s.replicas || [])]) {
-    const where = h("a", { href: row.job ? "#/backups" : "#/replicas" }, `${row.job ? "Backup" : "Replica"} of ${row.name}`);
+    const where = h("a", { href: row.job ? address("vm", row.name, "backups") : "#/replicas" }, `${row.job ? "Backup" : "Replica"} of ${row.name}`);
     const problem = protectionProblem(row);
     if (problem) add(row.alarm ? "bad" : "warn", where, problem);
     else if (row.warning) add("warn", where, row.warning);
   }
   for (const row of s.restores || []) add(row.alarm ? "bad" : "busy", h("a", { href: "#/backups" }, `Instant restore of ${row.name}`), row.text || `${bytes(row.left_bytes)} are left`);
   for (const row of [...(s.routines || []), ...(s.restore_tests || [])].filter((r) => r.alarm)) {
-    add("bad", h("a", { href: "#/backups" }, `${row.routine ? `Backup task ${row.routine}` : "Restore test"} of ${row.name}`), row.text);
+    add("bad", h("a", { href: "#/backups/checks" }, `${row.routine ? `Backup task ${row.routine}` : "Restore test"} of ${row.name}`), row.text);
   }
   if (s.spare && s.spare.losses < s.spare.wanted) add("warn", "Failover capacity", spareWords(s.spare));
   const order = ["bad", "warn", "busy"];
@@ -140,6 +144,7 @@ export function view({ status: s }) {
     headline(s, what),
     what.length ? section("Alerts", "concerns", h("ul", { class: "concerns" }, what.slice(0, ALERTS_SHOWN).map((w) => h("li", { class: w.kind },
       h("strong", null, w.what), h("span", null, w.why)))), what.length > ALERTS_SHOWN && h("p", null, `${what.length - ALERTS_SHOWN} more alerts are not shown.`)) : null,
+    mayChange() && missing(s),
     protection(s),
     section("Virtual machines", "vms", h("div", { class: "card tools" }, vmCounts(s), h("div", { class: "actions" }, h("a", { class: "button", href: "#/vms" }, "All VMs"), newVmButton()))),
     section("Nodes", "nodes", nodeTable(s)),

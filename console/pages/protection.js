@@ -1,40 +1,32 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-// What the pages Replicas and Backups share.
-import { mayChange } from "/api.js";
-import { formDialog, pick } from "/form.js";
+// What the pages of replicas and backups share.
+import { address } from "/address.js";
+import { h } from "/dom.js";
 import { clock, span } from "/format.js";
-import { confirm, submit } from "/plan.js";
-import { adminActions, badge, button, menu, section, table } from "/widgets.js";
-
-const NAME = { key: "name", label: "Name", required: true };
-const KEY_LOSS = "The cluster deletes the key, and only the recovery sheet can then open them.";
+import { badge } from "/widgets.js";
+import { consoleWords } from "/words.js";
 
 export const health = (row) => badge(row.alarm || row.state === "error" ? "bad" : row.state === "ok" && !row.warning ? "good" : "warn",
   row.alarm && row.state === "ok" ? row.job ? "overdue" : "lagging" : row.state);
-export const note = (row) => [row.text, row.warning, row.freeze_note, row.pause_ms && `the last failover paused the guest for ${row.pause_ms} ms`].filter(Boolean).join("; ");
+export const note = (row) => consoleWords([row.text, row.warning, row.freeze_note, row.pause_ms && `the last failover paused the guest for ${row.pause_ms} ms`].filter(Boolean).join("; "));
 export const when = (ms) => (ms ? clock(ms) : "–");
-export const actions = (...buttons) => mayChange() && menu("Actions", ...buttons.filter(Boolean));
 
-export const settingFields = (reply, scope, settings = {}) => reply.fields.filter((row) => row.scope === scope && row.key !== "excluded")
-  .map((row) => ({ ...row, value: settings[row.key] ?? (row.nullable ? null : row.default) }));
+// Disks are excluded on the VM's page, by their names.
+export const rowsOf = (reply, scope) => reply.fields.filter((row) => row.scope === scope && row.key !== "excluded");
 
-const consistency = (p) => (p.problem ? "damaged" : p.consistency === "stopped" ? "VM stopped" : `${p.consistency}-consistent`);
+export const consistency = (p) => (p.problem ? "damaged" : p.consistency === "stopped" ? "VM stopped" : `${p.consistency}-consistent`);
 
-export const pointField = (points) => ({ key: "point", label: "Recovery point", type: "choice", required: true,
-  choices: points.map((p) => [p.id, `${p.id}: ${when(p.time_ms)}, ${consistency(p)}${p.cluster ? `, by cluster ${p.cluster}` : ""}${p.holds ? ", held" : ""}`]).reverse() });
+// points: oldest first. The newest undamaged point is preselected.
+export const pointField = (points, more) => ({ key: "point", label: "Recovery point", type: "choice", required: true, value: points.filter((p) => !p.problem).pop()?.id,
+  choices: points.map((p) => [p.id, `${when(p.time_ms)}, ${consistency(p)}${p.holds?.length ? ", held" : ""}`]).reverse(), ...more });
 
-// Peers, targets or jobs. `add`, `set` and `remove` are verbs; `effect` says what a removal means.
-// `form` replaces the dialog that adds and edits.
-export function definitions(reply, objects, { scope, noun, label, add, set, remove, effect, form, more = () => [] }) {
-  const edit = (object) => (form ? form(reply, object) : formDialog({ title: object ? `Edit ${noun} ${object.name}` : `Add ${noun}`,
-    fields: [...(object ? [] : [NAME]), ...settingFields(reply, scope, object?.settings)],
-    submit: ({ name = object.name, ...values }, changed) => submit(name, object ? set : add, { name, settings: pick(values, changed) }) }));
+// Rows for the summary of a VM. A role that is limited to tags sees neither backups nor replicas.
+export function protectionFacts({ backups, replicas, unprotected }, vm) {
+  if (!backups) return [];
+  const own = backups.filter((b) => b.name === vm.name), outgoing = replicas.filter((r) => r.name === vm.name && r.kind === "outgoing");
+  const tab = (id, text) => h("a", { href: address("vm", vm.name, id) }, text);
 
-  return section(label, scope, adminActions(button(`Add ${noun}…`, () => edit())), table(label, [
-    ["Name", (o) => o.name],
-    ["Settings", (o) => settingFields(reply, scope, o.settings).filter((f) => f.value && f.value !== "auto" && f.key !== "fingerprint").map((f) => `${f.label}: ${f.unit === "s" ? span(1000 * f.value) : f.value}`).join("; "), "why"],
-    ["", (o) => actions(...more(o), set && button("Edit…", () => edit(o)),
-      button("Remove…", () => confirm({ title: `Remove ${noun} ${o.name}?`, verb: remove, does: "Remove",
-        words: o.secrets_id ? `${effect} ${KEY_LOSS}` : effect, members: { name: o.name, force: o.secrets_id ? true : undefined } }))), "controls"],
-  ], objects, "None."));
+  return [["Backups", own.length ? own.map((b) => h("div", null, health(b), " ", tab("backups", b.point_ms ? `${when(b.point_ms)}, job ${b.job}` : `job ${b.job}`)))
+    : tab("backups", outgoing.length || unprotected?.includes(vm.name) ? "none" : "none yet")],
+  ...outgoing.map((r) => ["Replica", health(r), " ", tab("replica", `at ${r.peer}${r.lag_ms === null ? "" : `, ${span(r.lag_ms)} behind`}`)])];
 }

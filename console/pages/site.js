@@ -4,11 +4,12 @@
 import { ask } from "/api.js";
 import { h } from "/dom.js";
 import { formDialog, infoDialog } from "/form.js";
-import { finished } from "/plan.js";
+import { count } from "/format.js";
+import { complete, effects, finished } from "/plan.js";
 import { redraw } from "/query.js";
 import { button, notice } from "/widgets.js";
 
-const MARKER = "cluster-shutdown", LEVEL = 9, RETRY_MS = 1000;
+const MARKER = "cluster-shutdown", LEVEL = 9;
 const START_ORDER = ["high", "medium", "low", "none"];
 const PARALLEL = 16;
 let progress = "";
@@ -18,24 +19,17 @@ addEventListener("beforeunload", (e) => progress && e.preventDefault());
 const marked = (vm) => (vm.policy.tags || []).includes(MARKER);
 export const isShutDown = (s) => [MARKER, "power-failure"].includes(s.disarmed?.by);
 
-// Status 429 means that the request was not passed on.
-const send = (verb, members) => ask(verb, members).catch((e) => {
-  if (e.status !== 429) throw e;
-  return new Promise((done) => setTimeout(done, RETRY_MS)).then(() => send(verb, members));
-});
-const step = (verb, members) => send(verb, members).then(finished);
-
 async function vmsWhere(test) {
   const vms = [];
   for (let from = 0; from !== null;) {
-    const page = await send("vm-list", { from });
-    for (const { name } of page.vms.filter(test)) vms.push((await send("vm-show", { name })).vm);
+    const page = await ask("vm-list", { from });
+    for (const { name } of page.vms.filter(test)) vms.push((await ask("vm-show", { name })).vm);
     from = page.next;
   }
   return vms;
 }
 
-const mark = (vm, on) => step("vm-set", { name: vm.name, policy: { tags: [...(vm.policy.tags || []).filter((tag) => tag !== MARKER), ...(on ? [MARKER] : [])] } });
+const mark = (vm, on) => complete("vm-set", { name: vm.name, policy: { tags: [...(vm.policy.tags || []).filter((tag) => tag !== MARKER), ...(on ? [MARKER] : [])] } });
 
 // Finishes each priority class before the next. Tasks run side by side, but only one is polled at a time.
 async function inOrder(order, vms, verb, members, after = () => {}) {
@@ -45,7 +39,7 @@ async function inOrder(order, vms, verb, members, after = () => {}) {
     const queue = vms.filter((vm) => vm.policy.priority === priority);
     while (queue.length) {
       const begun = [];
-      for (const vm of queue.splice(0, PARALLEL)) await send(verb, { name: vm.name, ...members }).then((reply) => begun.push({ vm, reply }), failed(vm));
+      for (const vm of queue.splice(0, PARALLEL)) await ask(verb, { name: vm.name, ...members }).then((reply) => begun.push({ vm, reply }), failed(vm));
       for (const task of begun) await conclude(task);
     }
   }
@@ -60,19 +54,19 @@ async function shutDown() {
   }
   for (const vm of vms) if (vm.run && vm.state !== "failed" && !marked(vm)) await mark(vm, true);
   await inOrder([...START_ORDER].reverse(), vms, "vm-stop");
-  const s = await send("summary");
-  if (!s.disarmed) await step("cluster-disarm", { who: MARKER });
-  for (const n of s.nodes) if (!(n.state === "paused" && n.drain)) await step("node-pause", { name: n.name, shutdown: true });
+  const s = await ask("summary");
+  if (!s.disarmed) await complete("cluster-disarm", { who: MARKER });
+  for (const n of s.nodes) if (!(n.state === "paused" && n.drain)) await complete("node-pause", { name: n.name, shutdown: true });
   infoDialog(`Cluster ${s.cluster} is shut down`, h("p", null, "Power off the nodes, then the storage. After power-on, choose Cluster > Start cluster."));
 }
 
 async function start() {
-  const s = await send("summary"), absent = s.nodes.find((n) => ["isolated", "silent", "lost", "joining"].includes(n.state));
+  const s = await ask("summary"), absent = s.nodes.find((n) => ["isolated", "silent", "lost", "joining"].includes(n.state));
   if (!s.quorate || s.state !== "open") throw new Error("No quorum; power on more nodes");
   if (s.members_stale) throw new Error("The cluster membership is changing");
   if (absent) throw new Error(`Node ${absent.name} is ${absent.state}; clusterctl cluster start --force starts without that node`);
-  for (const n of s.nodes) if (s.disarmed && n.shutdown && n.corosync) await step("node-resume", { name: n.name });
-  if (isShutDown(s)) await step("cluster-arm");
+  for (const n of s.nodes) if (s.disarmed && n.shutdown && n.corosync) await complete("node-resume", { name: n.name });
+  if (isShutDown(s)) await complete("cluster-arm");
   await inOrder(START_ORDER, await vmsWhere(marked), "vm-start", { force: true }, (vm) => mark(vm, false));
   notice(`Cluster ${s.cluster} started`);
 }
@@ -85,13 +79,14 @@ async function run(text, steps) {
   redraw();
 }
 
-const action = (does, text, steps, options) => button(`${does}…`, () => formDialog({ title: `${does}?`, does, ...options, submit: () => { run(text, steps); } }));
+const siteButton = (does, text, steps, options) => button(`${does}…`, () => formDialog({ title: `${does}?`, does, ...options, submit: () => { run(text, steps); } }));
 
 export function siteActions(s) {
   if (progress) return h("span", { role: "status" }, `${progress} is in progress. Keep this tab open.`);
   return s.level >= LEVEL && [
-    (isShutDown(s) || (s.disarmed && s.nodes.some((n) => n.shutdown)) || s.vms.some(marked)) && action("Start cluster", "Cluster start", start,
+    (isShutDown(s) || (s.disarmed && s.nodes.some((n) => n.shutdown)) || s.vms.some(marked)) && siteButton("Start cluster", "Cluster start", start,
       { words: "The nodes resume, and the VMs that ran before the shutdown start, highest priority first." }),
-    action("Shut down cluster", "Cluster shutdown", shutDown,
-      { danger: true, words: "All VMs shut down, lowest priority first. Failover and fencing are suspended, so that you can power off the nodes." })];
+    siteButton("Shut down cluster", "Cluster shutdown", shutDown,
+      { danger: true, words: "All VMs shut down, lowest priority first. Failover and fencing are suspended, so that you can power off the nodes.",
+        content: effects(`Shuts down ${count(s.vms.filter((vm) => vm.run).length, "VM")}.`, `Pauses ${count(s.nodes.length, "node")}.`) })];
 }

@@ -1,53 +1,72 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 // Volumes, and the LUNs and paths that each node sees.
+import { ask } from "/api.js";
+import { namesOf, numberedName } from "/choices.js";
 import { connections, rescanButton } from "/connections.js";
+import { sizeField } from "/disk-files.js";
 import { h } from "/dom.js";
-import { formDialog } from "/form.js";
+import { formDialog, infoDialog } from "/form.js";
 import { bytes } from "/format.js";
-import { submit } from "/plan.js";
-import { loaded, query, refresh } from "/query.js";
-import { adminActions, badge, button, heading, link, meter, section, state, table } from "/widgets.js";
+import { effects, requestButton } from "/plan.js";
+import { loaded, lookup, query, refresh, silentNodes } from "/query.js";
+import { findings } from "/validation.js";
+import { action, adminActions, badge, button, heading, link, meter, reasonText, section, state, table, tabs } from "/widgets.js";
 
 export const title = () => "Storage";
-
-export const volumeField = (s) => ({ key: "volume", label: "Volume", type: "choice", required: true,
-  choices: s.volumes.filter((v) => !v.pass_through).map((v) => [v.name, v.free === null ? v.name : `${v.name} (${bytes(v.free)} free)`]) });
 
 export const volumeTable = (s) => table("Volumes", [
   ["Volume", (v) => link("volume", v.name)], ["State", (v) => state("volume", v)], ["Owner", (v) => link("node", v.owner)],
   ["Space", (v) => (v.used === null ? "unknown" : meter(`space on ${v.name}`, v.used, v.used + v.free, `${bytes(v.free)} free of ${bytes(v.used + v.free)}`))],
-  ["Reason", (v) => v.reason, "why"],
-], s.volumes, "The cluster has no volumes. Add a volume on the Storage page.");
+  ["Reason", reasonText, "why"],
+], s.volumes, "The cluster has no volumes.");
 
-const addButton = (lun) => button("Add volume…", () => formDialog({
-  title: "Add volume", does: "Add volume",
-  fields: [{ key: "name", label: "Name", required: true }, { key: "lun", label: "LUN ID", required: true, value: lun },
-    { key: "mode", label: "Contents", type: "choice", choices: [["", "Format the LUN if it is empty"], ["import", "Import an existing Holdfast volume"],
-      ["pass_through", "Pass the LUN through to a VM"], ["force", "Format the LUN and destroy its data"]] }],
-  submit: ({ mode, ...members }) => submit(`Volume ${members.name}`, "volume-add", mode ? { ...members, [mode]: true } : members),
-}));
+const newName = (s) => ({ key: "name", label: "Name", type: "name", required: true, taken: namesOf(s.volumes), value: numberedName("vol", namesOf(s.volumes)) });
+const contentOf = (id) => lookup("luns").reply?.luns.find((lun) => lun.id === id)?.found;
 
-const shareButton = () => button("Add volume on a share…", () => formDialog({
-  title: "Add volume on an NFS or SMB share", does: "Add volume",
-  fields: [{ key: "name", label: "Name", required: true }, { key: "share", label: "Directory, mounted on every node", required: true },
-    { key: "size", label: "Size; empty to import an existing volume", type: "gib" }],
-  submit: ({ size, ...members }) => submit(`Volume ${members.name}`, "volume-add", size ? { ...members, size } : { ...members, import: true }),
-}));
+// A LUN with data is never formatted by default.
+const modeField = ({ lun }) => ({ key: "mode", label: "Use", control: "radio", choices: [
+  ["format", "Format the empty LUN", contentOf(lun) && "the LUN contains data", "For the disks of many VMs"],
+  ["import", "Import the volume that is on the LUN", !contentOf(lun) && "the LUN is empty", "For a volume of this cluster that was removed"],
+  ["pass_through", "Pass the LUN through to one VM", false, "The LUN keeps its data"],
+  ["force", "Format the LUN and destroy its data", !contentOf(lun) && "the LUN is empty"]] });
+
+function lunEffects({ lun, mode, name }) {
+  if (!lun) return [];
+  return [mode === "force" && `Destroys what the LUN contains: ${contentOf(lun)}.`, ["format", "force"].includes(mode) && `Formats LUN ${lun}.`, `All nodes get the volume ${name}.`];
+}
+
+const addButton = (s, lun, primary) => requestButton("Add volume", { name: lun && `Add volume… on ${lun}`, primary, verb: "volume-add", subject: "Volume", danger: ({ mode }) => mode === "force",
+  fields: [{ key: "lun", label: "LUN", control: "lun", required: true, value: lun }, modeField, newName(s)], effects: lunEffects,
+  members: ({ mode, ...members }) => (mode === "format" ? members : { ...members, [mode]: true }) });
+
+const shareButton = (s) => requestButton("Add volume on a share", { title: "Add volume on an NFS or SMB share", does: "Add volume", verb: "volume-add", subject: "Volume",
+  fields: [newName(s), { key: "share", label: "Directory", control: "directory", required: true },
+    { key: "import", label: "Import the volume that is in this directory", type: "boolean" }, (values) => !values.import && sizeField({ label: "Size", value: 2 ** 40, help: "The volume is a sparse file of this size" })] });
+
+const fenceTestButton = ({ id, found }) => action("Test fencing…", () => formDialog({ title: "Test fencing on this LUN?", does: "Run the test",
+  content: effects(`Registers keys on LUN ${id}, and checks that the array refuses the writes of an evicted node.`, "Writes to the LUN, and takes up to a few minutes."),
+  async submit() {
+    const report = await ask("validate", { scratch: id });
+    infoDialog("Result of the fencing test", findings(report, false)).classList.add("wide");
+  } }), { name: `Test fencing… on ${id}`, blocked: found && "the test writes to the LUN, which contains data" });
 
 const paths = (lun) => Object.entries(lun.nodes).map(([node, seen]) => h("details", null,
   h("summary", null, `${node}: `, badge({ optimal: "good", missing: "bad" }[seen.state] || "warn", seen.state), seen.state !== "unknown" && `, ${seen.answering} of ${seen.of}`),
   (seen.paths || []).map((path) => h("div", null, h("code", null, path.device), " ", [path.state, path.alua, path.text].filter(Boolean).join(", ")))));
 
-const luns = (reply) => [
-  Object.entries(reply.silent).map(([node, why]) => h("p", { class: "error" }, `The LUNs of node ${node} could not be checked: ${why}`)),
-  table("LUNs", [
-    ["LUN", (lun) => h("code", null, lun.id)], ["Model", (lun) => [lun.vendor, lun.product].join(" ")], ["Size", (lun) => bytes(lun.size), "number"], ["Paths", paths],
-    ["Use", (lun) => (lun.volume ? link("volume", lun.volume) : [lun.found, adminActions(addButton(lun.id))])],
-  ], reply.luns, "No LUNs were reported.")];
+const isUnused = (s, lun) => !lun.volume && lun.id !== s.witness?.place;
 
-export const view = ({ status: s }) => [
-  heading(title(), button("Refresh", refresh), adminActions(rescanButton(s), addButton(""), shareButton())),
-  section("Volumes", "volumes", volumeTable(s)),
-  section("LUNs and paths", "luns", loaded(query("luns", {}, s.volumes.length), luns)),
-  connections(s),
-];
+export function luns(s) {
+  const { reply, previous, error } = query("luns", {}, JSON.stringify([s.volumes.length, s.witness?.place]));
+
+  return section("LUNs and paths", "luns", adminActions(rescanButton(s)), loaded({ reply: reply || previous, error }, (shown) => [silentNodes(shown, "The LUNs"), table("LUNs", [
+    ["LUN", (lun) => [h("code", null, lun.id), h("div", { class: "quiet" }, [lun.vendor, lun.product].join(" "))]], ["Size", (lun) => bytes(lun.size), "number"], ["Paths", paths],
+    ["Use", (lun) => (lun.volume ? link("volume", lun.volume) : isUnused(s, lun) ? lun.found || "unused" : "witness")],
+    ["", (lun) => isUnused(s, lun) && adminActions(fenceTestButton(lun), addButton(s, lun.id)), "controls"],
+  ], shown.luns, "The nodes see no LUN. Add an iSCSI target, or map a LUN over Fibre Channel and rescan.")]));
+}
+
+export const volumes = (s) => section("Volumes", "volumes", adminActions(addButton(s, undefined, !s.volumes.length), shareButton(s)), volumeTable(s));
+
+export const view = ({ status: s, name }) => [heading(title(), button("Refresh", refresh)), tabs("#/storage", name, [
+  ["", "Volumes and LUNs", () => [volumes(s), luns(s)]], ["connections", "Arrays and shares", () => connections(s, "iscsi", "share", "initiators")]])];

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 // Downloads the support report of the whole cluster.
-import { ask } from "/api.js";
+import { ask, pause } from "/api.js";
 import { fileSave } from "/download.js";
 import { button, notice } from "/widgets.js";
 
@@ -13,7 +13,7 @@ async function download(cluster) {
 
   notice("The nodes are collecting the report. This can take a few minutes.");
   while (!reply.complete) {
-    if (!reply.data) await new Promise((resolve) => setTimeout(resolve, POLL_MS));
+    if (!reply.data) await pause(POLL_MS);
     reply = await ask("support-report", { id: reply.id, offset });
     parts.push(Uint8Array.from(reply.data?.match(/../g) ?? [], (pair) => parseInt(pair, 16)));
     offset += parts.at(-1).length;

@@ -2,40 +2,63 @@
 // The cluster's running and recent tasks.
 import { mayChange } from "/api.js";
 import { h } from "/dom.js";
-import { clock, span } from "/format.js";
+import { clock, count, span } from "/format.js";
 import { grid } from "/grid.js";
-import { confirm } from "/plan.js";
-import { loaded, query, redraw } from "/query.js";
-import { badge, button, heading, link } from "/widgets.js";
+import { requestButton } from "/plan.js";
+import { loaded, query } from "/query.js";
+import { badge, heading, link } from "/widgets.js";
+import { consoleWords } from "/words.js";
 
 export const title = () => "Tasks";
 
 const TONES = { running: "busy", done: "good", failed: "bad" };
-const PROGRESS_MS = 2000;
-let tick = 0, timer = 0;
+const RUNNING_SHOWN = 3;
+// For the commands whose own words do not say it.
+const WORDS = { "backup-job-run": "Back up", "vm-backup": "Back up", "backup-target-verify": "Verify backups", "backup-target-prune": "Prune backups", "backup-target-copy": "Copy backups",
+  "backup-job-test": "Test restore", "backup-configuration": "Back up the configuration", "vm-stop-timed": "Stop", "vm-set": "Change", "node-pause": "Pause or drain node", group: "Run",
+  "vm-move-disk": "Move a disk of", drill: "Drill" };
+
+// "vm-checkpoint-create" becomes "Create checkpoint".
+function taskWords({ command, name }) {
+  const words = command.replace(/^vm-/, "").split("-");
+  const what = WORDS[command] || [words.pop(), ...words].join(" ").replace(/^./, (c) => c.toUpperCase());
+  return name && command !== "drill" ? `${what}${/^vm-.*-/.test(command) && !WORDS[command] ? " of" : ""} ${name}` : what;
+}
 
 const stateOf = (t) => (t.cancelled && t.state === "failed" ? "cancelled" : t.state);
-const cancel = (t) => confirm({ title: `Cancel task ${t.id}?`, words: `${t.command} ${t.name}`, verb: "task-cancel", members: { id: t.id }, does: "Stop the task" });
+const progress = (t) => t.state === "running" && h("progress", { max: 100, value: t.progress, "aria-label": `Progress of ${taskWords(t)}` });
+const cancelButton = (t) => mayChange() && t.cancellable && requestButton("Cancel", { name: `Cancel… ${taskWords(t)}`, title: `Cancel task ${t.id}?`, does: "Stop the task", danger: true,
+  verb: "task-cancel", members: { id: t.id }, effects: `Stops the task “${taskWords(t)}”.` });
 const COLUMNS = [
   ["ID", (t) => t.id, null, (t) => t.id],
-  ["Task", (t) => `${t.command} ${t.name}`, null, (t) => t.command],
-  ["State", (t) => [badge(TONES[stateOf(t)] || "off", stateOf(t)), t.state === "running" && h("progress", { max: 100, value: t.progress, "aria-label": `Progress of task ${t.id}` })], null, stateOf],
+  ["Task", taskWords, null, (t) => t.command],
+  ["State", (t) => [badge(TONES[stateOf(t)] || "off", stateOf(t)), progress(t)], null, stateOf],
   ["User", (t) => t.user, null, (t) => t.user],
   ["Node", (t) => link("node", t.node)],
   ["Started", (t) => (t.started_ms ? clock(t.started_ms) : "–")],
   ["Duration", (t) => (t.started_ms ? span((t.ended_ms || Date.now()) - t.started_ms) : "–"), "number"],
-  ["Result", (t) => [t.text, " ", mayChange() && t.cancellable && button("Cancel…", () => cancel(t))], "why"],
+  ["Result", (t) => [consoleWords(t.text), " ", cancelButton(t)], "why"],
 ];
 
+// The stream has the running tasks with their progress. An older console's stream has only `jobs`.
+const running = (s) => s.tasks || s.jobs || [];
+
+// The list is read again when a task starts or ends.
 export function recentTasks(s) {
-  const entry = query("task-list", {}, JSON.stringify([tick, s.jobs]));
-  // The status stream reports when a task starts and ends, but not its progress.
-  if (!timer && entry.reply?.tasks.some((t) => t.state === "running")) timer = setTimeout(() => { timer = 0; tick++; redraw(); }, PROGRESS_MS);
-  return entry;
+  const { reply, previous, error } = query("task-list", {}, JSON.stringify([s.jobs.map((job) => job.id), s.log?.commit]));
+  const now = new Map(running(s).map((task) => [task.id, task])), list = reply || previous;
+  return { error, reply: list && { tasks: list.tasks.map((task) => (task.state === "running" && now.get(task.id)) || task) } };
 }
 
-function taskList({ tasks }) {
-  return grid({ label: title(), columns: COLUMNS, rows: tasks, sort: 0, direction: -1, empty: "No recent tasks.", text: (t) => [t.command, t.name, t.user, stateOf(t), t.text].join(" ") });
+export function runningTasks(s) {
+  const tasks = running(s);
+  return tasks.length > 0 && h("section", { "aria-label": "Running tasks" }, h("a", { href: "#/tasks" }, `${count(tasks.length, "task")} running`),
+    tasks.slice(0, RUNNING_SHOWN).map((t) => h("div", { class: "task", "data-key": `task-${t.id}` },
+      h("span", null, taskWords(t), Number.isInteger(t.progress) && `: ${t.progress} %`), progress(t), cancelButton(t))));
 }
 
-export const view = ({ status: s }) => [heading(title()), loaded(recentTasks(s), taskList)];
+// Of all objects, or of the one with that name.
+export const taskList = (s, name) => loaded(recentTasks(s), ({ tasks }) => grid({ label: title(), columns: COLUMNS, rows: tasks.filter((t) => !name || t.name === name), sort: 0, direction: -1,
+  empty: "No recent tasks.", text: (t) => [taskWords(t), t.command, t.user, stateOf(t), t.text].join(" ") }));
+
+export const view = ({ status: s }) => [heading(title()), taskList(s)];

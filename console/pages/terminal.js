@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 // The serial console: xterm.js, which the console serves from Debian's package, over a WebSocket of ours.
 import { h } from "/dom.js";
-import { button, section } from "/widgets.js";
+import { action, section } from "/widgets.js";
 
 let open = null; // { vm, socket, screen }
 let library = null;
@@ -89,7 +89,7 @@ async function connect(place, vm) {
   else screen.on("data", send);
   screen.attachCustomKeyEventHandler((e) => {
     if (!e.ctrlKey || e.key !== "]") return true;
-    place.querySelector("button").focus();
+    place.parentNode.querySelector("button").focus();
     return false;
   });
   socket.binaryType = "arraybuffer";
@@ -103,8 +103,9 @@ async function connect(place, vm) {
 
 export function terminal(vm) {
   if (open && open.vm !== vm.name) hangUp();
-  return section("Serial console", "serial",
+  return section("Serial console", "serial", h("div", { class: "actions" }, action("Open the console", () => connect(document.querySelector("[data-key=serial] .terminal"), vm.name),
+    { local: true, blocked: (!vm.node || vm.state === "stopped") && "the VM is not running" })),
     h("div", { class: "terminal", "data-own": "", "data-key": `terminal-${vm.name}` },
-      h("div", { class: "tools" }, button("Open the console", (e) => connect(e.target.closest(".terminal"), vm.name)), h("span", { class: "said quiet", role: "status" }, "")),
+      h("div", { class: "tools" }, h("span", { class: "said quiet", role: "status" }, "")),
       h("div", { class: "screen", hidden: true, role: "group", "aria-label": `The terminal of ${vm.name}` })));
 }

@@ -11,8 +11,8 @@ const uploads = new Set();
 
 addEventListener("beforeunload", (e) => uploads.size && e.preventDefault());
 
-async function send(file, volume, path, done) {
-  const target = { volume, path, size: file.size }, upload = { name: `${volume}/${path}`, size: file.size, offset: 0, cancelled: false };
+async function send(file, volume, path, done, purpose) {
+  const target = { volume, path, size: file.size }, upload = { name: `${volume}/${path}`, size: file.size, offset: 0, cancelled: false, purpose };
   let reply = {};
 
   uploads.add(upload);
@@ -34,12 +34,16 @@ async function send(file, volume, path, done) {
 }
 
 // `directory` is empty or ends with a slash. done(path) is called for a complete upload.
-export const uploadButton = (volume, directory, done = () => {}) => h("span", { "data-key": "upload" },
-  button("Upload…", (e) => e.target.nextSibling.click()),
-  h("input", { type: "file", name: "upload", hidden: true, onchange: (e) => {
-    for (const file of e.target.files) send(file, volume, directory + file.name, done);
+// A form names its field as `purpose`, and gets the progress beside the button, because a dialog covers the page's own.
+export const uploadButton = (volume, directory, done = () => {}, purpose = "") => h("span", { class: "uploader", "data-key": "upload" },
+  button("Upload…", (e) => e.target.nextSibling.click(), { "aria-label": purpose && `Upload… ${purpose}` }),
+  h("input", { type: "file", name: "upload", hidden: true, multiple: !purpose, onchange: (e) => {
+    for (const file of e.target.files) send(file, volume, directory + file.name, done, purpose);
     e.target.value = "";
-  } }));
+  } }),
+  [...uploads].filter((upload) => purpose && upload.purpose === purpose).map((upload) => h("small", { role: "status" }, ` ${Math.floor(100 * upload.offset / (upload.size || 1))} %`)));
+
+export const isUploading = () => [...uploads].some((upload) => upload.purpose);
 
 export const uploadProgress = () => [...uploads].map((upload) => h("div", { class: "upload" },
   h("div", { class: "tools" }, `Uploading ${upload.name}: ${bytes(upload.offset)} of ${bytes(upload.size)}`, button("Cancel upload", () => { upload.cancelled = true; })),

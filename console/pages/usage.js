@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 // Usage charts and totals of a VM or node, drawn by Chart.js from Debian's package.
-import { h } from "/dom.js";
+import { address } from "/address.js";
+import { h, scriptLoad } from "/dom.js";
 import { bytes, span } from "/format.js";
 import { loaded, query, redraw, refresh } from "/query.js";
 import { button, facts, section } from "/widgets.js";
@@ -14,19 +15,12 @@ const CHARTS = [
   { title: "Network", format: rate, least: 1000, series: { net_in: "Received", net_out: "Sent" } }];
 const TOTALS = [["Measured time", "measured_s", (s) => span(s * 1000)], ["CPU time", "cpu_seconds", (s) => span(s * 1000)], ["Average memory", "memory_average", bytes],
   ["Disk read", "disk_read_bytes", bytes], ["Disk written", "disk_write_bytes", bytes], ["Network received", "net_in_bytes", bytes], ["Network sent", "net_out_bytes", bytes]];
-const PERIODS = { hour: "Hour", day: "Day", week: "Week" };
-let period = "hour", script = null, missing = false, drawn = { reply: null, charts: [] };
-
-function loadLibrary() {
-  script = h("script", { src: "/chart/chart.min.js" });
-  script.onload = redraw;
-  script.onerror = () => { missing = true; redraw(); };
-  document.head.append(script);
-}
+const PERIODS = { hour: "Hour", day: "Day", week: "Week", month: "Month" };
+let period = "hour", library = null, missing = false, drawn = { reply: null, charts: [] };
 
 function configuration({ format, least, series }, points) {
   const style = getComputedStyle(document.body), color = (name) => style.getPropertyValue(`--${name}`).trim();
-  const time = new Intl.DateTimeFormat([], { weekday: period === "week" ? "short" : undefined, hour: "2-digit", minute: "2-digit", hourCycle: "h23" });
+  const time = new Intl.DateTimeFormat([], { weekday: period === "week" ? "short" : undefined, day: period === "month" ? "numeric" : undefined, hour: "2-digit", minute: "2-digit", hourCycle: "h23" });
   const datasets = Object.entries(series).map(([key, label], i) => {
     const data = points.map((point) => point[key]), line = color(i ? "warn" : "accent");
     // A sample between two gaps has no line, so it gets a dot.
@@ -59,9 +53,10 @@ function history(reply) {
     section(`Totals for the last ${period}`, "totals", facts(TOTALS.map(([label, key, format]) => [label, reply.totals[key] === null ? "not measured" : format(reply.totals[key])])))];
 }
 
-export function usage(object, name) {
-  if (!script) loadLibrary();
+export function usage(object, name, wanted) {
+  period = Object.keys(PERIODS).includes(wanted) ? wanted : "hour";
+  library = library || scriptLoad("/chart/chart.min.js").catch(() => { missing = true; }).then(redraw);
   return [h("div", { class: "actions" },
-    Object.entries(PERIODS).map(([key, label]) => button(label, () => { period = key; refresh(); }, { class: key === period && "primary", "aria-pressed": String(key === period) })),
+    Object.entries(PERIODS).map(([key, label]) => h("a", { class: key === period ? "button primary" : "button", href: address(object, name, "usage", key), "aria-current": key === period && "true" }, label)),
     button("Refresh", refresh)), loaded(query("usage", { object, name, period }), history)];
 }

@@ -1,24 +1,28 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 // One virtual machine: start, stop, move, its serial console, and why it is as it is.
-import { mayChange, mayOperate } from "/api.js";
+import { address } from "/address.js";
+import { mayOperate, me } from "/api.js";
 import { checkpoints } from "/checkpoints.js";
 import { cpuFacts } from "/cpu.js";
-import { devices, vmForm } from "/devices.js";
+import { devices } from "/devices.js";
 import { h } from "/dom.js";
 import { eventList, eventsOf } from "/events.js";
-import { formDialog } from "/form.js";
 import { age, bytes, clock, list, mib, stateFor } from "/format.js";
 import { guestFacts } from "/guest.js";
-import { change, complete, confirm } from "/plan.js";
-import { POWER } from "/power.js";
-import { query } from "/query.js";
+import { change } from "/plan.js";
+import { protectionFacts } from "/protection.js";
+import { errorText, query } from "/query.js";
+import { vmReplica } from "/replicas.js";
 import { screen } from "/screen.js";
 import { pendingBanner, settings } from "/settings.js";
-import { volumeField } from "/storage.js";
+import { taskList } from "/tasks.js";
 import { terminal } from "/terminal.js";
 import { usage } from "/usage.js";
-import { button, facts, link, menu, moved, section, state, tabs } from "/widgets.js";
+import { vmActions } from "/vm-actions.js";
+import { vmBackups } from "/vm-backups.js";
+import { button, facts, link, moved, section, state, tabs } from "/widgets.js";
 import { why } from "/why.js";
+import { consoleWords } from "/words.js";
 
 export const title = ({ name }) => `VM ${name}`;
 
@@ -47,51 +51,6 @@ function migration(vm) {
     mayOperate() ? button("Cancel migration", () => change(`VM ${vm.name}`, "vm-cancel", { name: vm.name })) : null);
 }
 
-function powerButton({ name }, { label, verb, members: more, warning, planned, primary }) {
-  const members = { name, ...more };
-  return warning ? button(`${label}…`, () => confirm({ title: `${label} VM ${name}?`, verb, members, planned, does: label, words: warning }))
-    : button(label, () => change(`VM ${name}`, verb, members), { class: primary && "primary" });
-}
-
-const DESTINATION = { key: "to", label: "Destination", required: true, help: "VOLUME/DIRECTORY, or a directory below /mnt, /media, /srv or /var/backups" };
-const WITH_MEMORY = { key: "with_memory", label: "Include the saved memory", type: "boolean", help: "The guest continues after its import. The memory holds its keys and passwords" };
-
-function manage(s, vm) {
-  const name = vm.name, to = { key: "to", label: "New name", required: true };
-  const remove = (label, keep) => button(label, () => confirm({ title: `Delete VM ${name}?`, verb: "vm-delete", members: { name, uuid: vm.uuid, keep_disks: keep }, planned: true, does: "Delete" }), { class: "danger" });
-
-  return menu("More",
-    vmForm(vm, "Clone", { verb: "vm-clone", fields: [to, { ...volumeField(s), value: vm.disks[0]?.volume }] }),
-    vm.state === "running" && vmForm(vm, "Back up", { verb: "vm-backup", fields: [DESTINATION, { key: "full", label: "Force a full backup", type: "boolean" }] }),
-    button("Stop tracking changes…", () => confirm({ title: `Stop tracking the changes of VM ${name}?`, verb: "vm-untrack", members: { name }, does: "Stop tracking",
-      words: "The next single backup or NBD export reads all blocks. Backup jobs and replicas are not affected." })),
-    vm.state === "stopped" && vmForm(vm, "Export", { verb: "vm-export", fields: vm.saved ? [DESTINATION, WITH_MEMORY] : [DESTINATION] }),
-    button("Rename…", () => formDialog({ title: `Rename VM ${name}`, does: "Rename", fields: [to], submit: async (values) => {
-      await complete("vm-rename", { name, ...values });
-      location.hash = `#/vm/${encodeURIComponent(values.to)}`;
-    } })),
-    remove("Delete and keep disks…", true), remove("Delete…", false));
-}
-
-function actions(s, vm) {
-  const name = vm.name, on = vm.state === "running", busy = Boolean(vm.migration);
-  if (!mayOperate()) return null;
-  const others = s.nodes.filter((n) => n.state === "up" && n.name !== vm.node);
-  const power = (primary) => POWER.filter((a) => a.applies(vm) && Boolean(a.primary) === primary).map((a) => powerButton(vm, a));
-
-  return h("div", { class: "actions" },
-    power(true),
-    on && !busy ? h("label", { class: "pick" }, "Migrate to ", h("select", { "aria-label": `Migrate VM ${name} to another node`, onchange: (e) => {
-      const to = e.target.value;
-      e.target.value = "";
-      confirm({ title: `Migrate VM ${name}?`, verb: "vm-migrate", members: to === "*" ? { name } : { name, to }, planned: true, gentle: true, does: "Migrate", words: "The VM keeps running during a live migration." });
-    } }, h("option", { value: "" }, "a node…"), others.length ? h("option", { value: "*" }, "the best node") : null, others.map((n) => h("option", { value: n.name }, n.name)))) : null,
-    power(false).length > 0 && menu("Power", power(false), vm.state === "running" && vmForm(vm, "Stop with timeout", { verb: "vm-stop", danger: true,
-      words: "The guest is asked to shut down, and is powered off after the timeout.", members: (values) => ({ ...values, force: true }),
-      fields: [{ key: "timeout_s", label: "Timeout", type: "integer", unit: "s", value: 120, required: true }] })),
-    mayChange() && manage(s, vm));
-}
-
 function policyWords(p) {
   return [`priority ${p.priority}`, p.preferred.length ? `preferably on ${list(p.preferred)}` : "", p.possible.length ? `only on ${list(p.possible)}` : "",
     p.anti_affinity ? `anti-affinity group ${p.anti_affinity}` : "", p.failback !== "never" ? `failback ${p.failback}` : ""].filter(Boolean).join(", ");
@@ -105,18 +64,22 @@ export function view(page) {
   const version = JSON.stringify([steady, eventsOf(live.events, "vm", name)[0]?.id, s.jobs.filter((job) => job.name === name)]);
   const { reply, error, previous } = query("vm-show", { name }, version);
   // A failed refresh must not close the VM's console.
-  return [error && h("p", { class: "error", role: "alert", "data-key": "error" }, error),
-    (reply || previous) ? details(page, { ...(reply || previous).vm, tolerance }) : !error && h("p", { class: "empty" }, "Loading…")];
+  return [error && h("div", { "data-key": "error" }, errorText(error)),
+    (reply || previous) ? details(page, { ...(reply || previous).vm, tolerance })
+      : h("div", { class: "title" }, h("h1", { tabindex: -1 }, `VM ${name}`), !error && h("p", { class: "quiet" }, "Loading…"))];
 }
 
-function details({ status: s, name, tab, live, redraw }, vm) {
+const history = (s, vm, live) => [section("Tasks", "tasks", taskList(s, vm.name)), section("Events", "events", eventList(eventsOf(live.events, "vm", vm.name, Infinity), "No recent events."))];
+
+function details({ status: s, name, tab, rest, live, redraw }, vm) {
   return [
-    h("div", { class: "title" }, h("h1", { tabindex: -1 }, `VM ${name}`), state("vm", vm), actions(s, vm)),
+    h("div", { class: "title" }, h("h1", { tabindex: -1 }, `VM ${name}`), state("vm", vm), vmActions(s, vm)),
     migration(vm),
     pendingBanner(vm),
-    tabs(`#/vm/${encodeURIComponent(name)}`, tab, [
-      ["", "Summary", summary], mayOperate() && ["console", "Console", () => [screen(vm), terminal(vm)]],
-      ["settings", "Settings", settings], ["devices", "Disks and NICs", devices], ["checkpoints", "Checkpoints", checkpoints], ["usage", "Usage", () => usage("vm", name)],
+    tabs(address("vm", name), tab, [
+      ["", "Summary", summary], mayOperate() && ["console", "Display", () => [screen(vm), terminal(vm)]], ["devices", "Hardware", devices], ["settings", "Settings", settings],
+      ["checkpoints", "Checkpoints", checkpoints], !me.limited && ["backups", "Backups", vmBackups], !me.limited && ["replica", "Replica", vmReplica],
+      ["usage", "Usage", () => usage("vm", name, rest[0])], ["history", "History", history],
     ], s, vm, live, redraw),
   ];
 }
@@ -132,18 +95,19 @@ function summary(s, vm, live, redraw) {
           h("div", null, `Since ${clock(vm.tolerance.since_ts_ms)} ${vm.tolerance.reason}`),
           vm.tolerance.cost || (vm.tolerance.protected ? "No current figures from the VM's node" : "")],
         !vm.tolerance && vm.tolerance_warning && ["Fault tolerance", h("div", { class: "warn" }, `Warning: ${vm.tolerance_warning}`)],
-        vm.os_warning && ["Guest OS", h("div", { class: "warn" }, `Warning: ${vm.os_warning}`)],
+        vm.os_warning && ["Guest OS", h("div", { class: "warn" }, `Warning: ${consoleWords(vm.os_warning)}`)],
         vm.policy.display_name && ["Display name", vm.policy.display_name],
         vm.policy.description && ["Description", vm.policy.description],
         ["Size", `${mib(vm.memory_mib)}, ${vm.cpus} ${vm.cpus === 1 ? "vCPU" : "vCPUs"}`],
         ["Disks", vm.disks.length ? vm.disks.map((d) => h("div", null, link("volume", d.volume), " ", h("code", null, d.path), d.size ? ` ${bytes(d.size)}` : "", d.cdrom ? ", CD" : d.readonly ? ", read-only" : d.nvram ? ", UEFI variables" : "", d.iops ? `, at most ${d.iops} IOPS` : "", d.mbps ? `, at most ${d.mbps} MB/s` : "")) : "none"],
         ["NICs", vm.nets.length ? vm.nets.map((n) => h("div", null, n.switch, " ", h("code", null, n.mac))) : "none"],
+        ...protectionFacts(s, vm),
         ...guestFacts(vm, redraw),
         vm.firmware ? ["Firmware", vm.firmware.toUpperCase()] : ["Kernel", h("code", null, `${vm.kernel} ${vm.append}`)],
         ["CPU model", `${vm.processor || "not running"}${vm.policy.cpu ? `, configured: ${vm.policy.cpu}` : ""}`],
         ...cpuFacts(vm),
         ["Policy", policyWords(vm.policy)],
       ]))),
-    section("Events", "events", eventList(eventsOf(live.events, "vm", vm.name), "No recent events.")),
+    section("Events", "events", eventList(eventsOf(live.events, "vm", vm.name, 5), "No recent events.")),
   ];
 }

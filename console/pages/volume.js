@@ -1,14 +1,15 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 // One volume: who owns it, how each node reaches it, and why a node goes a longer way.
+import { address, go } from "/address.js";
 import { look, mayChange } from "/api.js";
 import { h } from "/dom.js";
 import { eventList, eventsOf } from "/events.js";
 import { fileBrowser } from "/files.js";
 import { bytes, span, stateFor, unreachableSince } from "/format.js";
 import { lockList } from "/locks.js";
-import { confirm } from "/plan.js";
+import { requestButton } from "/plan.js";
 import { vmList } from "/vms.js";
-import { button, facts, link, menu, meter, section, state, table, tabs } from "/widgets.js";
+import { button, facts, link, meter, section, state, table, tabs } from "/widgets.js";
 import { why } from "/why.js";
 
 export const title = ({ name }) => `Volume ${name}`;
@@ -26,19 +27,20 @@ const MODES = [
 ];
 
 function actions(s, v) {
-  const others = s.nodes.filter((n) => n.name !== v.owner && n.state === "up" && v.attached.includes(n.name));
-  if (!mayChange()) return null;
-  const members = { name: v.name };
-  return h("div", { class: "actions" },
-    button("Grow…", () => confirm({ title: `Grow volume ${v.name}?`, verb: "volume-grow", members, planned: true, gentle: true, does: "Grow", words: "Enlarge the LUN on the array first. The volume grows to fill the LUN." })),
-    !v.pass_through && menu("Change mode", MODES.filter(([mode]) => mode !== v.mode).map(([mode, label, words]) => button(`${label}…`, () => confirm({
-      title: `${label} for volume ${v.name}?`, verb: "volume-mode", members: { ...members, mode }, gentle: true, does: "Change the mode", words,
-    })))),
-    button("Remove…", () => confirm({ title: `Remove volume ${v.name}?`, verb: "volume-remove", members, planned: true, does: "Remove" }), { class: "danger quiet" }),
-    v.state === "active" && others.length > 0 && menu("Change owner", others.map((n) => button(`${n.name}…`, () => confirm({
-    title: `Make ${n.name} the owner of ${v.name}?`, verb: "volume-move", members: { name: v.name, to: n.name }, planned: true, gentle: true, does: "Move the ownership",
-    words: "VMs keep running. Metadata changes pause briefly.",
-  })))));
+  const members = { name: v.name }, user = s.vms.find((vm) => vm.volumes.includes(v.name)), inactive = v.state !== "active" && `the volume is ${v.state}`;
+  const others = s.nodes.filter((n) => n.name !== v.owner).map((n) => [n.name, n.name, (n.state !== "up" && n.state) || (!v.attached.includes(n.name) && "not attached")]);
+  const running = s.vms.find((vm) => vm.node && vm.state !== "stopped" && vm.volumes.includes(v.name));
+
+  return mayChange() && h("div", { class: "actions" },
+    requestButton("Grow", { title: `Grow volume ${v.name}?`, verb: "volume-grow", members, planned: true, blocked: inactive, words: "Enlarge the LUN on the array first. The volume grows to fill the LUN." }),
+    !v.pass_through && requestButton("Change mode", { title: `Mode of volume ${v.name}`, verb: "volume-mode", members: (values) => ({ ...members, ...values }),
+      fields: [{ key: "mode", label: "Mode", control: "radio", value: v.mode,
+        choices: MODES.map(([mode, label, words]) => [mode, label, mode === "maintenance" && running && `VM ${running.name} runs on the volume`, words]) }] }),
+    requestButton("Change owner", { title: `Change the owner of volume ${v.name}`, verb: "volume-move", members: (values) => ({ ...members, ...values }), planned: true,
+      blocked: inactive || (others.every(([, , blocked]) => blocked) && "no other node can own the volume"), words: "VMs keep running. Metadata changes pause briefly.",
+      fields: [{ key: "to", label: "New owner", type: "choice", choices: others }] }),
+    requestButton("Remove", { title: `Remove volume ${v.name}?`, verb: "volume-remove", members, planned: true, danger: true, blocked: user && `VM ${user.name} has a disk on the volume`,
+      words: "The data stays on the LUN or share.", after: () => go("storage") }));
 }
 
 let states = { nodes: [], silent: {} }, asked = "";
@@ -74,13 +76,13 @@ function detail(v, n) {
   return `${WAYS[way.state] || way.state}${way.reason ? `: ${way.reason}` : ""}${way.since_ms ? `, for ${span(way.since_ms)}` : ""}`;
 }
 
-export function view({ status: s, name, tab, live, redraw }) {
+export function view({ status: s, name, tab, rest, live, redraw }) {
   const v = s.volumes.find((x) => x.name === name);
   if (!v) return [h("h1", { tabindex: -1 }, `Volume ${name} does not exist`), h("p", null, h("a", { href: "#/" }, "Back to the overview"))];
 
   return [
     h("div", { class: "title" }, h("h1", { tabindex: -1 }, `Volume ${name}`), state("volume", v), actions(s, v)),
-    tabs(`#/volume/${encodeURIComponent(name)}`, tab, [["", "Summary", summary], mayChange() && !v.pass_through && ["files", "Files", () => fileBrowser(name)],
+    tabs(address("volume", name), tab, [["", "Summary", summary], mayChange() && !v.pass_through && ["files", "Files", () => fileBrowser(name, rest, { open: (parts) => go("volume", name, "files", ...parts) })],
       mayChange() && !v.pass_through && ["locks", "Locks", () => lockList(name)]], s, v, live, redraw),
   ];
 }

@@ -4,6 +4,7 @@ import { look } from "/api.js";
 import { h } from "/dom.js";
 import { clock } from "/format.js";
 import { section } from "/widgets.js";
+import { consoleWords } from "/words.js";
 
 const SHOWN = 5;
 
@@ -32,7 +33,7 @@ export function why(object, thing, redraw) {
     });
   }
   // What is indented is how it came to that, the latest first.
-  const lines = text.split("\n"), now = lines.filter((l) => !l.startsWith(" ")), before = lines.filter((l) => l.startsWith(" "));
+  const lines = consoleWords(text).split("\n"), now = lines.filter((l) => !l.startsWith(" ")), before = lines.filter((l) => l.startsWith(" "));
   const steps = (list) => h("ul", { class: "before" }, list.map((l) => h("li", null, localTime(l.trim()))));
 
   return section("Reason for the current state", "why",

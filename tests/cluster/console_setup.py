@@ -34,7 +34,7 @@ START = """#!/bin/sh
 export LD_LIBRARY_PATH=/shared/console PATH=/hf/console:$PATH
 setsid setpriv --reuid holdfast-console --regid holdfast-console --clear-groups --inh-caps=-all \\
     --no-new-privs sh -c 'echo $$ && exec holdfast-console --keys /run/keys --pages $0/pages \\
-    --xterm $0/xterm/lib --chart $0/chart --novnc $0/novnc' /shared/console \\
+    --xterm $0/xterm/lib --chart $0/chart --qrcode $0/qrcode --novnc $0/novnc' /shared/console \\
     > /run/console.pid 2>> /shared/logs/console.log < /dev/null &
 """
 
@@ -58,6 +58,7 @@ def share(shared, build):
     shutil.copy(f"{build}/console/openapi.json", f"{to}/pages")
     shutil.copytree("/usr/share/nodejs/xterm", f"{to}/xterm")
     shutil.copytree("/usr/share/javascript/chart.js", f"{to}/chart")
+    shutil.copytree("/usr/share/nodejs/qrcode-generator", f"{to}/qrcode")
     if os.path.isdir(NOVNC):
         shutil.copytree(NOVNC, f"{to}/novnc", ignore_dangling_symlinks=True)
     shutil.copy(f"{TOP}/console/pam/holdfast", f"{to}/pam")

@@ -125,7 +125,7 @@ def package_make(build, package, target, version):
     with open(control, encoding="utf-8") as file:
         text = re.sub(r"(?m)^Version: .*", f"Version: {version}", file.read())
     text = re.sub(r"holdfast \(= [^)]*\)", "holdfast", text)
-    text = re.sub(r", (libjs-chart\.js|node-xterm|novnc)\b", "", text)  # for browsers; these nodes have no apt source
+    text = re.sub(r", (libjs-chart\.js|node-qrcode-generator|node-xterm|novnc)\b", "", text)  # for browsers; these nodes have no apt source
     with open(control, "w", encoding="utf-8") as file:
         file.write(text)
     worlds.sh("dpkg-deb", "-Znone", "-b", tree, target, timeout=300)

@@ -54,7 +54,7 @@ wishes() {
 console_depends() {
 	local package depends
 	depends=$(dpkg-deb -f "$work"/holdfast-console_*.deb Depends) || fail "holdfast-console has no control file"
-	for package in libjs-chart.js node-xterm novnc; do
+	for package in libjs-chart.js node-qrcode-generator node-xterm novnc; do
 		[[ ", $depends," == *", $package,"* ]] || fail "holdfast-console does not depend on $package"
 	done
 	say "ok: holdfast-console depends on what its pages load"

@@ -25,24 +25,26 @@ X(2, fingerprint, LINE, "fingerprint", "fingerprint", "64 hexadecimal digits", "
   .required = true) \
 X(3, storage, NAME, "volume", "volume", "VOLUME", "", "Volume", \
   "Stores the peer's replicas; by default the first volume", \
-  .bit = CORE_FOR(PEER) | CORE_FOR(INCOMING), .nullable = true) \
+  .bit = CORE_FOR(PEER) | CORE_FOR(INCOMING), .nullable = true, \
+  .control = "volume", .common = true) \
 X(4, list, LINE, "map", "map", "THEIRS=OURS[,...]", "", "Network map", \
   "For example lan=dr-lan; *=* keeps all names. Unmapped NICs are isolated", \
-  .bit = CORE_FOR(PEER), .valid = core_network_map_valid, .nullable = true) \
+  .bit = CORE_FOR(PEER), .valid = core_network_map_valid, .nullable = true, \
+  .control = "network-map", .common = true) \
 X(5, limit, LINE, "limit", "limit", "[HH-HH=]RATE[,...], as 08-18=10M,100M", "", "Bandwidth limit", \
   "Bytes a second by local hour, as 08-18=10M,100M", \
   .bit = CORE_FOR(PEER) | CORE_FOR(JOB) | CORE_FOR(RESTORE), .valid = core_rates_valid, \
-  .nullable = true) \
+  .nullable = true, .control = "rates") \
 X(6, history_s, NUMBER, "history_s", "history", "TIME", "", "History", \
   "How long recovery points are kept here", \
-  .bit = CORE_FOR(PEER), .unit = "s", .max = 366 * 86400ull, .value = 86400) \
+  .bit = CORE_FOR(PEER), .unit = "s", .max = 366 * 86400ull, .value = 86400, .common = true) \
 X(7, text, PATH, "boot_directory", "boot-directory", "DIRECTORY", "", "Boot directory", \
   "Where the peer's VMs may take a kernel and initrd from; by default nowhere", \
-  .bit = CORE_FOR(PEER), .nullable = true) \
+  .bit = CORE_FOR(PEER), .nullable = true, .control = "directory") \
 X(8, place, LINE, "location", "location", "DIRECTORY|URI", "", "Location", \
   "A repository: repo:/DIRECTORY on a share that all nodes mount, or s3:https://HOST/BUCKET. " \
   "Unencrypted images: /DIRECTORY, or nbd://HOST/{name}", \
-  .bit = CORE_FOR(TARGET), .required = true) \
+  .bit = CORE_FOR(TARGET), .required = true, .control = "location") \
 X(60, region, NAME, "region", "region", "REGION", "", "S3 region", \
   "By default the one that the server names", \
   .bit = CORE_FOR(TARGET) | CORE_FROM_R4, .nullable = true) \
@@ -54,34 +56,34 @@ X(65, s3_style, CHOICE, "s3_style", "s3-style", "auto|path|host", "", "S3 addres
   .bit = CORE_FOR(TARGET) | CORE_FROM_R4, .choices = "auto|path|host") \
 X(62, object_lock_s, NUMBER, "object_lock_s", "object-lock", "TIME", "", "S3 object lock", \
   "How long nobody can delete a new backup; 0: no lock", \
-  .bit = CORE_FOR(TARGET) | CORE_FROM_R4, .unit = "s", .max = 3660 * 86400ull) \
+  .bit = CORE_FOR(TARGET) | CORE_FROM_R4, .unit = "s", .max = 3660 * 86400ull, .common = true) \
 X(67, as_of, LINE, "as_of", "as-of", "YYYY-MM-DD HH:MM[:SS]", "", "S3 as of", \
   "Local time before an intrusion. Later objects are ignored, and the target is read-only", \
   .bit = CORE_FOR(TARGET) | CORE_FROM_R4 | CORE_FROM_R5, .valid = core_date_valid, \
-  .nullable = true) \
+  .nullable = true, .control = "date") \
 X(9, storage, NAME, "target", "target", "TARGET", "", "Target", "Where the backups are stored", \
-  .bit = CORE_FOR(JOB) | CORE_FOR(RESTORE), .required = true) \
+  .bit = CORE_FOR(JOB) | CORE_FOR(RESTORE), .required = true, .control = "backup-target") \
 X(10, list, LINE, "vms", "vms", "VM[,VM]...|*", "", "VMs", "Names, or * for all", \
-  .bit = CORE_FOR(JOB), .nullable = true) \
+  .bit = CORE_FOR(JOB), .nullable = true, .control = "vms", .common = true) \
 X(11, text, LINE, "tags", "tags", "TAG[,TAG]...", "", "Tags", "Also the VMs with any of these", \
-  .bit = CORE_FOR(JOB), .nullable = true) \
+  .bit = CORE_FOR(JOB), .nullable = true, .control = "tags", .common = true) \
 X(12, place, LINE, "schedule", "schedule", "[DAYS] HH:MM[,HH:MM]..., every TIME, or manual", "", \
   "Schedule", "Local time, as 22:00, mon-fri 12:00,22:00, every 4h, or manual", \
-  .bit = CORE_FOR(JOB), .valid = core_schedule_valid, .required = true) \
+  .bit = CORE_FOR(JOB), .valid = core_schedule_valid, .required = true, .control = "schedule") \
 X(13, keep_last, NUMBER, "keep_last", "keep-last", "N", "", "Keep last", "Newest backups to keep", \
-  .bit = CORE_FOR(JOB), .min = 1, .max = 200, .value = 7) \
+  .bit = CORE_FOR(JOB), .min = 1, .max = 200, .value = 7, .common = true) \
 X(14, keep_daily, NUMBER, "keep_daily", "keep-daily", "N", "", "Keep daily", \
-  "Days whose last backup is kept", .bit = CORE_FOR(JOB), .max = 366) \
+  "Days whose last backup is kept", .bit = CORE_FOR(JOB), .max = 366, .common = true) \
 X(15, keep_weekly, NUMBER, "keep_weekly", "keep-weekly", "N", "", "Keep weekly", \
-  "Weeks whose last backup is kept", .bit = CORE_FOR(JOB), .max = 156) \
+  "Weeks whose last backup is kept", .bit = CORE_FOR(JOB), .max = 156, .common = true) \
 X(16, keep_monthly, NUMBER, "keep_monthly", "keep-monthly", "N", "", "Keep monthly", \
-  "Months whose last backup is kept", .bit = CORE_FOR(JOB), .max = 120) \
+  "Months whose last backup is kept", .bit = CORE_FOR(JOB), .max = 120, .common = true) \
 X(17, verify_s, NUMBER, "verify_s", "verify-every", "TIME", "", "Verify every", \
   "How often all backups are read back; 0: never", \
   .bit = CORE_FOR(JOB), .unit = "s", .max = 366 * 86400ull, .value = 7 * 86400ull) \
 X(70, copy_to, NAME, "copy_to", "copy-to", "TARGET", "", "Copy to", \
   "A second repository that receives a copy of each backup", \
-  .bit = CORE_FOR(JOB) | CORE_FROM_R4, .nullable = true) \
+  .bit = CORE_FOR(JOB) | CORE_FROM_R4, .nullable = true, .control = "repository") \
 X(71, copy_keep_last, NUMBER, "copy_keep_last", "copy-keep-last", "N", "", \
   "Copies: keep last", "Newest copies to keep; if all four are 0, the job's rules apply", \
   .bit = CORE_FOR(JOB) | CORE_FROM_R4, .max = 200) \
@@ -96,11 +98,12 @@ X(74, copy_keep_monthly, NUMBER, "copy_keep_monthly", "copy-keep-monthly", "N", 
   .bit = CORE_FOR(JOB) | CORE_FROM_R4, .max = 120) \
 X(18, freeze_s, NUMBER, "freeze_s", "freeze-every", "TIME", "", "Freeze every", \
   "Interval of application-consistent points, which need the guest agent; 0: none", \
-  .bit = CORE_FOR(OUTGOING) | CORE_FOR(INCOMING), .unit = "s", .max = 86400, .value = 3600) \
+  .bit = CORE_FOR(OUTGOING) | CORE_FOR(INCOMING), .unit = "s", .max = 86400, .value = 3600, \
+  .common = true) \
 X(19, max_lag_s, NUMBER, "max_lag_s", "max-lag", "TIME", "", "Maximum lag", \
   "A higher lag raises a notification", \
   .bit = CORE_FOR(OUTGOING) | CORE_FOR(INCOMING), .unit = "s", .min = 5, .max = 7 * 86400ull, \
-  .value = 300) \
+  .value = 300, .common = true) \
 X(80, no_copy, CHOICE, "copy", "copy", "on|off", "", "Background copy", \
   "Off: only the blocks that the guest uses are copied", \
   .bit = CORE_FOR(RESTORE) | CORE_FROM_R4, .choices = "on|off") \
@@ -122,7 +125,8 @@ X(91, no_configuration, CHOICE, "configuration", "configuration", "on|off", "", 
 X(92, test_schedule, LINE, "test_schedule", "test-schedule", \
   "[DAYS] HH:MM[,HH:MM]..., every TIME, or manual", "", "Restore tests", \
   "When each VM is started from its newest backup, as sun 06:00; by default never", \
-  .bit = CORE_FOR(JOB) | CORE_FROM_R4, .valid = core_schedule_valid, .nullable = true) \
+  .bit = CORE_FOR(JOB) | CORE_FROM_R4, .valid = core_schedule_valid, .nullable = true, \
+  .control = "schedule") \
 X(93, test_timeout_s, NUMBER, "test_timeout_s", "test-timeout", "TIME", "", "Test timeout", \
   "How long a restore test waits for the guest agent", \
   .bit = CORE_FOR(JOB) | CORE_FROM_R4, .unit = "s", .min = 1, .max = 7200, .value = 600) \

@@ -8,7 +8,7 @@ console_library() { ldconfig -p | sed -n 's/.*libwebsockets.so.[0-9]* .* => //p'
 
 # console_start NODE USER:GROUP:PASSWORD...: its port is 7403; /run/console on the node starts it anew
 console_start() {
-	local node=$1 user libraries=(usr/share/nodejs/xterm usr/share/javascript/chart.js/chart.min.js)
+	local node=$1 user libraries=(usr/share/nodejs/{xterm,qrcode-generator} usr/share/javascript/chart.js/chart.min.js)
 	shift
 	push "$node" "$(readlink -f "$(console_library)")" "$(console_library)" || return
 	# the package's dependencies, which the pages load; only a display needs noVNC

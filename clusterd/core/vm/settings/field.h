@@ -50,6 +50,9 @@ struct core_field {
 	const char *unit;    /* for cl_quantity_parse(), or NULL */
 	const char *choices; /* the names of 0, 1, ..., separated by '|'; unused values have none */
 	const char *unset;   /* the command line's word for the default, or NULL */
+	/* The web console's control (console/pages/form.js), or NULL for that of the type. A field
+	 * that names an object needs one. */
+	const char *control;
 	bool (*valid)(const char *text); /* or NULL; `syntax` says what it accepts */
 	uint64_t min, max;
 	uint64_t value;	     /* the default, which is allowed even outside the range */
@@ -62,6 +65,7 @@ struct core_field {
 	uint8_t applies; /* enum core_applies */
 	bool required;	 /* in a configuration file */
 	bool nullable;	 /* the default is null in JSON */
+	bool common;	 /* a form shows the field at once, instead of under "More options" */
 	uint8_t choice_levels[CORE_CHOICE_LEVELS]; /* of the values that came after the field */
 };
 

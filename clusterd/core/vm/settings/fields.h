@@ -22,16 +22,20 @@
 #define CORE_POLICY_FIELDS(X, PART) \
 X(1, priority, CHOICE, "priority", "priority", "high|medium|low|none", "Availability", "Priority", \
   "Restart order after a failure; none: no automatic restart", \
-  .bit = CORE_SET_PRIORITY, .choices = "none|low|medium|high", .value = CORE_PRIORITY_MEDIUM) \
+  .bit = CORE_SET_PRIORITY, .choices = "none|low|medium|high", .value = CORE_PRIORITY_MEDIUM, \
+  .common = true) \
 X(2, preferred, NODE_LIST, "preferred", "preferred", "N1,N2|none", "Placement", "Preferred nodes", \
-  "Nodes to start the VM on, best first", .bit = CORE_SET_PREFERRED, .unset = "none") \
+  "Nodes to start the VM on, best first", .bit = CORE_SET_PREFERRED, .unset = "none", \
+  .control = "node-order", .common = true) \
 X(3, possible, NODE_SET, "possible", "possible", "N1,N2|any", "Placement", "Possible nodes", \
-  "The only nodes that may run the VM", .bit = CORE_SET_POSSIBLE, .unset = "any") \
+  "The only nodes that may run the VM", .bit = CORE_SET_POSSIBLE, .unset = "any", .common = true) \
 X(4, apart, NAME, "anti_affinity", "anti-affinity", "GROUP[,hard]|none", "Placement", \
   "Anti-affinity group", "Keep the VMs of this group on different nodes", \
-  .bit = CORE_SET_APART, .unset = "none", .nullable = true) \
+  .bit = CORE_SET_APART, .unset = "none", .nullable = true, \
+  .control = "anti-affinity-group", .common = true) \
 PART(5, apart_hard, BOOL, "anti_affinity_hard", "Placement", "Hard anti-affinity", \
-  "Leave the VM stopped rather than share a node with its group", .bit = CORE_SET_APART) \
+  "Leave the VM stopped rather than share a node with its group", .bit = CORE_SET_APART, \
+  .common = true) \
 X(6, failover_limit, NUMBER, "failover_limit", "failover-limit", "N|auto[/PERIOD]", \
   "Availability", "Failover limit", "Failures within the period before restarts end", \
   .bit = CORE_SET_LIMIT, .max = CORE_LIMIT_MAX, .value = CORE_LIMIT_AUTO, .unset = "auto", \
@@ -41,7 +45,7 @@ PART(7, failover_period_s, NUMBER, "failover_period_s", "Availability", "Failove
   .bit = CORE_SET_LIMIT, .unit = "s", .min = 1, .max = CORE_PERIOD_MAX_S, .value = CORE_PERIOD_S) \
 X(8, failback, FAILBACK, "failback", "failback", "never|immediate|HH-HH", "Availability", \
   "Failback", "When the VM returns to its node: never, immediate or UTC hours (22-05)", \
-  .bit = CORE_SET_FAILBACK) \
+  .bit = CORE_SET_FAILBACK, .control = "failback", .common = true) \
 X(9, restart_wait_s, NUMBER, "restart_wait_s", "restart-wait", "TIME", "Availability", \
   "Restart wait", "How long VMs of lower priority wait for this VM", \
   .bit = CORE_SET_RESTART_WAIT, .unit = "s", .max = CORE_RESTART_WAIT_MAX_S, \
@@ -62,22 +66,24 @@ X(13, manager, CHOICE, "managed_by", "managed-by", "cluster|pacemaker", "Availab
   .bit = CORE_SET_MANAGER, .level = CORE_LEVEL_R2, .choices = "cluster|pacemaker") \
 X(14, together, NAME, "affinity", "affinity", "GROUP|none", "Placement", "Affinity group", \
   "Prefer one node for the VMs of this group", \
-  .bit = CORE_SET_TOGETHER, .level = CORE_LEVEL_R2, .unset = "none", .nullable = true) \
+  .bit = CORE_SET_TOGETHER, .level = CORE_LEVEL_R2, .unset = "none", .nullable = true, \
+  .control = "affinity-group", .common = true) \
 X(15, agent, BOOL, "guest_agent", "guest-agent", "on|off", "Guest", "Guest agent", \
   "Provide a port for the QEMU guest agent", \
-  .bit = CORE_SET_AGENT, .level = CORE_LEVEL_R2, .applies = CORE_AT_RESTART) \
+  .bit = CORE_SET_AGENT, .level = CORE_LEVEL_R2, .applies = CORE_AT_RESTART, .common = true) \
 X(16, cpu, CHOICE, "cpu", "cpu", "cluster|x86-64-v2|x86-64-v3|host", "Hardware", "CPU model", \
   "CPU features that the guest sees", .bit = CORE_SET_CPU, .level = CORE_LEVEL_R2, \
   .choices = "cluster|x86-64-v2|x86-64-v3|host", .applies = CORE_AT_RESTART) \
 X(17, memory_min_mib, NUMBER, "memory_min_mib", "memory-min", "SIZE|none", "Dynamic memory", \
   "Minimum memory", "Lower limit of dynamic memory", \
   .bit = CORE_SET_MEMORY_MIN, .level = CORE_LEVEL_R2, .unit = "MiB", \
-  .min = CORE_MEMORY_MIB_MIN, .max = CORE_MEMORY_MIB_MAX, .unset = "none", .nullable = true) \
+  .min = CORE_MEMORY_MIB_MIN, .max = CORE_MEMORY_MIB_MAX, .unset = "none", .nullable = true, \
+  .common = true) \
 X(18, memory_max_mib, NUMBER, "memory_max_mib", "memory-max", "SIZE|none", "Dynamic memory", \
   "Maximum memory", "Upper limit of dynamic memory", \
   .bit = CORE_SET_MEMORY_MAX, .level = CORE_LEVEL_R2, .unit = "MiB", \
   .min = CORE_MEMORY_MIB_MIN, .max = CORE_MEMORY_MIB_MAX, .unset = "none", .nullable = true, \
-  .applies = CORE_AT_RESTART) \
+  .applies = CORE_AT_RESTART, .common = true) \
 X(19, memory_buffer, NUMBER, "memory_buffer", "memory-buffer", "N%", "Dynamic memory", \
   "Memory buffer", "Extra memory granted above the guest's demand", \
   .bit = CORE_SET_MEMORY_BUFFER, .level = CORE_LEVEL_R2, .unit = "%", \
@@ -88,7 +94,7 @@ X(20, memory_weight, NUMBER, "memory_weight", "memory-weight", "N", "Dynamic mem
   .value = CORE_MEMORY_WEIGHT) \
 X(21, on_panic, CHOICE, "on_panic", "on-panic", "restart|stop|pause", "Guest", "On panic", \
   "Action after a kernel panic in the guest", \
-  .bit = CORE_SET_PANIC, .level = CORE_LEVEL_R2, .choices = "restart|stop|pause") \
+  .bit = CORE_SET_PANIC, .level = CORE_LEVEL_R2, .choices = "restart|stop|pause", .common = true) \
 X(22, heartbeat_s, NUMBER, "heartbeat_s", "heartbeat", "off|TIME", "Guest", "Heartbeat timeout", \
   "Restart the VM after this long without an agent reply or I/O", \
   .bit = CORE_SET_HEARTBEAT, .level = CORE_LEVEL_R2, .unit = "s", \
@@ -101,25 +107,29 @@ X(24, hyperv, CHOICE, "enlightenments", "enlightenments", "hyperv|none", "Hardwa
   .level = CORE_LEVEL_R2, .choices = "none|hyperv", .applies = CORE_AT_RESTART) \
 X(25, template, BOOL, "template", "template", "on|off", "General", "Template", \
   "A template can be cloned but not started", \
-  .bit = CORE_SET_TEMPLATE, .level = CORE_LEVEL_R2) \
+  .bit = CORE_SET_TEMPLATE, .level = CORE_LEVEL_R2, .common = true) \
 X(26, netboot, BOOL, "netboot", "netboot", "on|off", "Boot", "Network boot", \
   "Try PXE on the first NIC before the disks", \
-  .bit = CORE_SET_NETBOOT, .level = CORE_LEVEL_R2, .applies = CORE_AT_RESTART) \
+  .bit = CORE_SET_NETBOOT, .level = CORE_LEVEL_R2, .applies = CORE_AT_RESTART, .common = true) \
 X(27, check, UNIT, "service_check", "service-check", "UNIT|none", "Guest", "Service check", \
   "Restart the VM when this systemd unit fails in the guest", \
   .bit = CORE_SET_CHECK, .level = CORE_LEVEL_R2, .unset = "none", .nullable = true) \
 X(28, scsi, CHOICE, "disk_bus", "disk-bus", "virtio|scsi|sata|nvme", "Hardware", "Disk bus", \
   "Attach the disks by virtio-blk, virtio-scsi, SATA or NVMe", .bit = CORE_SET_SCSI, \
-  .level = CORE_LEVEL_R2, .choices = "virtio|scsi|sata|nvme", .applies = CORE_AT_RESTART) \
+  .level = CORE_LEVEL_R2, .choices = "virtio|scsi|sata|nvme", .applies = CORE_AT_RESTART, \
+  .common = true) \
 X(29, description, PROSE, "description", "description", "TEXT", "General", "Description", \
-  "Notes on the VM", .bit = 1ull << 26, .level = CORE_LEVEL_R3, .nullable = true) \
+  "Notes on the VM", .bit = 1ull << 26, .level = CORE_LEVEL_R3, .nullable = true, .common = true) \
 X(30, tags, TAGS, "tags", "tags", "T1,T2|none", "General", "Tags", \
-  "Labels for selecting VMs", .bit = 1ull << 27, .level = CORE_LEVEL_R3, .unset = "none") \
+  "Labels for selecting VMs", .bit = 1ull << 27, .level = CORE_LEVEL_R3, .unset = "none", \
+  .control = "tags", .common = true) \
 X(31, display_name, LINE, "display_name", "display-name", "TEXT", "General", "Display name", \
-  "A name for people, in any script", .bit = 1ull << 28, .level = CORE_LEVEL_R3, .nullable = true) \
+  "A name for people, in any script", .bit = 1ull << 28, .level = CORE_LEVEL_R3, .nullable = true, \
+  .common = true) \
 X(32, tolerance, CHOICE, "fault_tolerance", "fault-tolerance", "on|best-effort|off", "Availability", \
   "Fault tolerance", "Keep a standby on another node; best-effort gives it up rather than slow the guest", \
-  .bit = CORE_SET_TOLERANCE, .level = CORE_LEVEL_R4, .choices = "off|on|best-effort") \
+  .bit = CORE_SET_TOLERANCE, .level = CORE_LEVEL_R4, .choices = "off|on|best-effort", \
+  .common = true) \
 X(40, cpu_weight, NUMBER, "cpu_weight", "cpu-weight", "N", "CPU resources", "CPU weight", \
   "Each vCPU's share of busy host CPUs, relative to other VMs", .bit = CORE_SET_CPU_WEIGHT, \
   .level = CORE_LEVEL_R5, .min = 1, .max = CORE_CPU_WEIGHT_MAX, .value = CORE_CPU_WEIGHT) \
@@ -153,13 +163,13 @@ X(5, append, TEXT, "append", "append", "S|none", "Boot", "Kernel arguments", \
   .bit = CORE_SET_APPEND, .unset = "none", .applies = CORE_AT_RESTART) \
 X(6, options, BOOL, "display", "display", "", "Hardware", "Display", \
   "Provide a graphical display, keyboard and mouse", \
-  .bit = CORE_SET_OPTIONS, .level = CORE_LEVEL_R2, .applies = CORE_AT_RESTART) \
+  .bit = CORE_SET_OPTIONS, .level = CORE_LEVEL_R2, .applies = CORE_AT_RESTART, .common = true) \
 X(7, os, CHOICE, "os", "os", CORE_OS_SYNTAX, "Hardware", "Guest OS", \
   "Selects the defaults for this system", .bit = CORE_SET_OS, \
   .choices = CORE_OS_CHOICES, \
   .choice_levels = { [3] = CORE_LEVEL_R4, CORE_LEVEL_R4, CORE_LEVEL_R5, CORE_LEVEL_R5, \
 		     CORE_LEVEL_R5, CORE_LEVEL_R5, CORE_LEVEL_R5, CORE_LEVEL_R5 }, \
-  .level = CORE_LEVEL_R3, .applies = CORE_AT_RESTART) \
+  .level = CORE_LEVEL_R3, .applies = CORE_AT_RESTART, .common = true) \
 X(8, sockets, NUMBER, "sockets", "sockets", "N|auto", "Hardware", "Sockets", \
   "CPU sockets; by default one for each NUMA node", .bit = 1u << 8, \
   .min = 1, .max = CL_VM_CPUS_MAX, .unset = "auto", \
@@ -193,7 +203,7 @@ X(16, cd_drives, NUMBER, "cd_drives", "cd-drives", "N|auto", "Hardware", "CD dri
   .level = CORE_LEVEL_R3, .applies = CORE_AT_RESTART) \
 X(17, boot_order, LINE, "boot_order", "boot-order", "LIST|auto", "Boot", "Boot order", \
   "Devices to try first, by slot, such as cd1,disk2,net", .bit = 1u << 17, .unset = "auto", \
-  .level = CORE_LEVEL_R3, .applies = CORE_AT_RESTART) \
+  .level = CORE_LEVEL_R3, .applies = CORE_AT_RESTART, .control = "boot-order", .common = true) \
 X(18, cpus_limit, NUMBER, "cpus_limit", "cpus-limit", "N|none", "Hardware", "vCPU hot-add limit", \
   "vCPUs can be added to the running VM up to this number", .bit = 1u << 18, \
   .min = 1, .max = CL_VM_CPUS_MAX, .unset = "none", \
@@ -208,18 +218,18 @@ PART(20, added_mib, NUMBER, NULL, "Hardware", "Added memory", "Hot-added part of
   .level = CORE_LEVEL_R3, .applies = CORE_AT_RESTART) \
 X(21, tpm, SWITCH, "tpm", "tpm", "on|off", "Boot", "TPM", \
   "Provide a TPM 2.0; needs UEFI", .bit = 1u << 20, \
-  .level = CORE_LEVEL_R3, .applies = CORE_AT_RESTART) \
+  .level = CORE_LEVEL_R3, .applies = CORE_AT_RESTART, .common = true) \
 PART(22, tpm_id, NUMBER, NULL, "Boot", "TPM id", "Tells a clone's TPM from its source's", \
   .max = INT64_MAX, .level = CORE_LEVEL_R3, .applies = CORE_AT_CREATE) \
 X(23, secure_boot, SWITCH, "secure_boot", "secure-boot", "on|off", "Boot", "Secure Boot", \
   "Start only signed boot loaders; needs UEFI", .bit = 1u << 21, \
-  .level = CORE_LEVEL_R3, .applies = CORE_AT_RESTART) \
+  .level = CORE_LEVEL_R3, .applies = CORE_AT_RESTART, .common = true) \
 X(24, nested, SWITCH, "nested", "nested", "on|off", "Hardware", "Nested virtualization", \
   "Let the guest run a hypervisor", .bit = 1u << 22, \
   .level = CORE_LEVEL_R3, .applies = CORE_AT_RESTART) \
 X(25, pci, LINE, "pci", "pci", "POOLS|none", "Hardware", "PCI devices", \
   "A device from each of these pools, joined by +", .bit = CORE_SET_PCI, .unset = "none", \
-  .level = CORE_LEVEL_R3, .applies = CORE_AT_RESTART) \
+  .level = CORE_LEVEL_R3, .applies = CORE_AT_RESTART, .control = "pci-pools") \
 X(26, machine_type, CHOICE, "machine_type", "machine-type", "v6|v5|legacy", "Hardware", "Machine type", \
   "The virtual hardware; a new VM gets the newest", .bit = CORE_SET_MACHINE_TYPE, \
   .choices = "legacy|||||v5|v6", .choice_levels = { [6] = CORE_LEVEL_R5 }, \
@@ -266,7 +276,7 @@ PART(15, virtual_bytes, NUMBER, NULL, "Disks", "Virtual size", "As measured, of 
 /* struct core_net */
 #define CORE_NIC_FIELDS(X, PART) \
 PART(1, network, NAME, "switch", "NICs", "Network", "A network, a switch, or a bridge of the nodes", \
-  .required = true) \
+  .required = true, .control = "network") \
 X(2, mac, MAC, "mac", "mac", "M", "NICs", "MAC address", "Generated if left out", \
   .applies = CORE_AT_RESTART) \
 X(3, mtu, NUMBER, "mtu", "mtu", "N", "NICs", "MTU", "MTU announced to the guest", \
@@ -280,22 +290,22 @@ X(6, slot, NUMBER, "slot", "slot", "N", "NICs", "Slot", \
   "Position in the VM; by default the next", \
   .min = 1, .max = CORE_NETS_MAX, .level = CORE_LEVEL_R3, .applies = CORE_AT_RESTART) \
 X(7, vlan, NUMBER, "vlan", "vlan", "N", "NICs", "VLAN", "On a switch: the VLAN of untagged frames", \
-  .min = 1, .max = CORE_VLAN_MAX, .nullable = true, .level = CORE_LEVEL_R3) \
+  .min = 1, .max = CORE_VLAN_MAX, .nullable = true, .level = CORE_LEVEL_R3, .common = true) \
 X(8, trunk, LINE, "trunk", "trunk", "1-4094+...", "NICs", "Trunk", \
   "On a switch: VLANs that the guest tags itself, as 10-20+30", \
   .valid = core_trunk_valid, .level = CORE_LEVEL_R3) \
 X(9, link_down, CHOICE, "link", "link", "up|down", "NICs", "Link", "down unplugs the cable", \
-  .choices = "up|down", .level = CORE_LEVEL_R3) \
+  .choices = "up|down", .level = CORE_LEVEL_R3, .common = true) \
 X(10, unprotected, CHOICE, "protected", "protected", "on|off", "NICs", "Protected", \
   "Run the VM on a node where this network works", .choices = "on|off", .level = CORE_LEVEL_R3) \
 X(11, guards, LINE, "guards", "guards", "all|mac+arp+nd+dhcp+router", "NICs", "Guards", \
   "Against spoofing: all, or some of mac+arp+nd+dhcp+router", \
-  .valid = core_guards_valid, .level = CORE_LEVEL_R3) \
+  .valid = core_guards_valid, .level = CORE_LEVEL_R3, .control = "flags") \
 X(12, addresses, LINE, "ip", "ip", "ADDRESS/BITS+...", "NICs", "Allowed addresses", \
   "The source addresses that the arp and nd guards allow, joined by +", \
   .valid = core_prefixes_valid, .level = CORE_LEVEL_R3) \
 X(13, acl, NAME, "acl", "acl", "ACL", "NICs", "ACL", "The name of an access control list", \
-  .nullable = true, .level = CORE_LEVEL_R3) \
+  .nullable = true, .level = CORE_LEVEL_R3, .control = "acl") \
 X(14, max_mbit, NUMBER, "max_mbit", "max-mbit", "N", "NICs", "Maximum (Mbit/s)", \
   "Bandwidth limit in each direction", .max = CORE_MBIT_MAX, .level = CORE_LEVEL_R3) \
 X(15, min_mbit, NUMBER, "min_mbit", "min-mbit", "N", "NICs", "Minimum (Mbit/s)", \
@@ -305,7 +315,7 @@ X(16, mirror, CHOICE, "mirror", "mirror", "none|source|destination", "NICs", "Mi
   .choices = "none|source|destination", .level = CORE_LEVEL_R3) \
 X(17, vf, NAME, "vf", "vf", "POOL", "NICs", "SR-IOV pool", \
   "Pair the NIC with a virtual function from this PCI pool", \
-  .nullable = true, .level = CORE_LEVEL_R3, .applies = CORE_AT_RESTART) \
+  .nullable = true, .level = CORE_LEVEL_R3, .applies = CORE_AT_RESTART, .control = "pci-pool") \
 X(18, macs, LINE, "macs", "macs", "MAC/BITS+...", "NICs", "Further MAC addresses", \
   "Addresses that the mac and arp guards also allow, as for VRRP, CARP or NLB, joined by +", \
   .valid = core_macs_valid, .level = CORE_LEVEL_R4)
