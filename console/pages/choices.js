@@ -11,8 +11,9 @@ const sorted = (rows) => rows.sort(([a], [b]) => byName(a, b));
 
 export function asked(verb, rowsOf, none, members, send) {
   const { reply, error } = lookup(verb, members, send);
-  const silent = Object.entries(reply?.silent || {}).map(([node, why]) => `node ${node} did not answer: ${why}`).join("; ");
-  return { rows: reply ? rowsOf(reply) : [], loading: !reply && !error, error, warning: silent, none };
+  const gaps = [...Object.entries(reply?.silent || {}).map(([node, why]) => `node ${node} did not answer: ${why}`),
+    ...(reply?.nodes || []).flatMap(({ node, problems = [] }) => problems.map((text) => `on ${node}, ${text}`))];
+  return { rows: reply ? rowsOf(reply) : [], loading: !reply && !error, error, warning: gaps.join("; "), none };
 }
 
 function counted(values, noun) {

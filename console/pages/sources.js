@@ -8,6 +8,7 @@ import { fileSplit } from "/control-files.js";
 import { FIRMWARE } from "/devices.js";
 import { GIB, IMAGES, newDisk, newDiskFields, sizeField, thinField } from "/disk-files.js";
 import { fieldError } from "/form.js";
+import { mib } from "/format.js";
 import { isWindows, osDefaults, osField } from "/guest-os.js";
 import { live } from "/live.js";
 import { complete } from "/plan.js";
@@ -22,11 +23,18 @@ export const ADAPT = { key: "adapt", label: "Adapt the guest's drivers", type: "
 const DISK_BUS = { key: "disk_bus", label: "Disk bus", type: "choice", optional: true, advanced: true,
   choices: [["", "One that the guest has a driver for"], ["sata", "SATA"], ["nvme", "NVMe"], ["virtio", "virtio-blk"], ["scsi", "virtio-scsi"]],
   help: "A guest that moves to SATA may need its driver enabled first: see the guide's chapter on importing" };
-const DRIVERS = /virtio-win/i;
+const DRIVERS = /virtio-win/i, MEMORY_STEP_MIB = 256;
 
 const from = (level, spec) => () => live.status.level >= level && spec;
 const inherited = (spec) => ({ ...spec, required: false, optional: true, placeholder: "as the source" });
-const compute = ({ os }) => [{ ...MEMORY, value: osDefaults(os).memory_mib }, { ...CPUS, value: osDefaults(os).cpus }];
+
+// The system's usual size, but at most half of what the largest node has free, so that the VM can start and fail over.
+function compute({ os }) {
+  const usual = osDefaults(os), nodes = live.status.nodes, free = Math.max(...nodes.map((n) => n.memory_mib - n.used_mib));
+  const memory = Math.min(usual.memory_mib, Math.max(1, Math.floor(free / 2 / MEMORY_STEP_MIB)) * MEMORY_STEP_MIB);
+  return [{ ...MEMORY, value: memory, help: memory < usual.memory_mib && `This system usually gets ${mib(usual.memory_mib)}, but no node has more than ${mib(Math.max(0, free))} free` },
+    { ...CPUS, value: Math.min(usual.cpus, Math.max(1, ...nodes.map((n) => n.cpus))) }];
+}
 
 const security = ({ os, firmware }) => firmware === "uefi" && live.status.level >= 9 && [
   { key: "tpm", label: "TPM 2.0", type: "boolean", value: osDefaults(os).secure }, { key: "secure_boot", label: "Secure Boot", type: "boolean", value: osDefaults(os).secure }];

@@ -13,7 +13,7 @@ const COMMANDS = [
   ["backup-job set --vms", "Backups > Jobs > Edit"], ["backup-export stop", "Backups > NBD exports > Stop"], ["replica pair --map", "Replicas > Peers > Edit"]];
 const OPTIONS = { as: "As a copy", replace: "Replace the VM", os: "Guest OS", cpus: "vCPUs", vms: "VMs", tpm: "TPM", "secure-boot": "Secure Boot", lun: "LUN", pci: "PCI devices",
   force: "Force", "idle-volumes": "Volumes whose other data is idle", import: "Import the volume", "cpus-limit": "vCPU hot-add limit", "memory-limit": "Memory hot-add limit" };
-const COMMAND = /\b(run |see |use )?`(?:clusterctl )?([^`]+)`|\b(run |see |use )?clusterctl ([a-z][a-z -]*[a-z])/gi;
+const COMMAND = /(\b(?:run|see|use) )?`(?:clusterctl )?([^`]+)`|\b(run |see |use )?clusterctl ([a-z][a-z -]*[a-z])/gi;
 const OPTION = /(^|[ (])--([a-z][a-z0-9-]*)/g;
 
 export const sentence = (text) => `${text.replace(/^[a-z](?=[a-z]* )/, (c) => c.toUpperCase())}${/[.!?]$/.test(text) ? "" : "."}`;

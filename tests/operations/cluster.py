@@ -159,6 +159,10 @@ class Cluster:
         self.settle(self.nodes, self.setup_s)
 
     def create(self):
+        self.form()
+        self.volumes_add()
+
+    def form(self):
         first = self.nodes[0]
         for node in self.nodes:
             self.connect(node)
@@ -168,6 +172,9 @@ class Cluster:
         self.join()
         self.must(first, "cluster", "set", "--quarantine-losses", "0", "--retry-ms", "200",
                   "--sanlock", "0")
+
+    def volumes_add(self):
+        first = self.nodes[0]
         luns = sorted(lun["id"] for lun in self.must(first, "lun", "list")["luns"])
         for volume, lun in zip(VOLUMES, luns):
             self.must(first, "volume", "add", volume, "--lun", lun)

@@ -25,6 +25,7 @@ import browser_manage
 import browser_outage
 import browser_protect
 import browser_storage
+import browser_tour
 
 SLOW = float(os.environ.get("HF_SLOW", "1"))
 EVIL = "<img src=x onerror=document.title='owned'>"
@@ -88,16 +89,30 @@ class Page:
 
     def press(self, label, inside="body"):
         self.until(f"'{label}' is pressed", lambda: self.d.execute_script(
-            "const b = [...document.querySelectorAll(arguments[0] + ' button, ' + arguments[0] + ' a.button')].find((b) => b.textContent === arguments[1] && !b.disabled);"
+            "const b = [...document.querySelectorAll(arguments[0] + ' button, ' + arguments[0] + ' a.button')].find((b) => b.textContent === arguments[1] && !b.disabled && !b.hasAttribute('aria-disabled'));"
             "if (b) b.click(); return Boolean(b);", inside, label), 90)
 
     def write(self, name, value):
-        field = self.until(f"there is a field {name}", lambda: self.d.find_element(By.NAME, name))
-        field.send_keys(Keys.CONTROL, "a")
-        field.send_keys(value or Keys.DELETE)
-
-    def pick(self, selector, value):
-        self.d.execute_script("const s = document.querySelector(arguments[0]); s.value = arguments[1]; s.dispatchEvent(new Event('change'));", selector, value)
+        """Types into a field, chooses from its list, or ticks its checkboxes: all with True, or those of a list."""
+        def attempt():
+            within = (self.d.find_elements(By.TAG_NAME, "dialog") or [self.d])[-1]
+            fields = within.find_elements(By.CSS_SELECTOR, f"[name='{name}'], [name$='-{name}-choice']")
+            if not fields:
+                return False
+            self.d.execute_script("arguments[0].closest('details')?.setAttribute('open', ''); arguments[0].scrollIntoView({ block: 'center' })", fields[0])
+            if fields[0].tag_name == "select":
+                return self.d.execute_script("const [s, value] = arguments; if (![...s.options].some((o) => o.value === value && !o.disabled)) return false;"
+                                             "s.value = value; return s.dispatchEvent(new Event('change'));", fields[0], value)
+            if fields[0].get_attribute("type") in ("checkbox", "radio"):
+                wanted = [value is True or each.get_attribute("value") in ([value] if isinstance(value, str) else value or []) for each in fields]
+                for each, on in zip(fields, wanted):
+                    if each.is_selected() != on and (on or each.get_attribute("type") == "checkbox"):
+                        each.click()
+                return any(wanted) or not value
+            fields[0].send_keys(Keys.CONTROL, "a")
+            fields[0].send_keys(value or Keys.DELETE)
+            return True
+        self.until(f"the field {name} is filled in", attempt)
 
     def progress(self, act):
         """The page shows the progress of what act() begins, however short that is. Where guests have no memory, --quick takes the events for it."""
@@ -107,14 +122,19 @@ class Page:
         self.until("the page shows the progress", lambda: self.d.execute_script("return window.seen")
                    or (self.o.quick and "-migrating ->" in self.d.find_element(By.CSS_SELECTOR, ".events").text))
 
-    def shot(self, name, width=1280, height=900, dark=False):
-        """Also says whether anything is wider than the screen."""
+    def shot(self, name, width=1280, height=900, dark=False, whole=False):
+        """Also says whether anything is wider than the screen. whole: the screen grows until nothing needs scrolling."""
         os.makedirs(self.o.shots, exist_ok=True)
-        self.d.execute_cdp_cmd("Emulation.setDeviceMetricsOverride", {"width": width, "height": height, "deviceScaleFactor": 1, "mobile": width < 500})
+        screen = {"width": width, "height": height, "deviceScaleFactor": 1, "mobile": width < 500}
+        self.d.execute_cdp_cmd("Emulation.setDeviceMetricsOverride", screen)
+        needed = whole and self.d.execute_script("const dialog = [...document.querySelectorAll('dialog')].pop();"
+                                                 "return dialog ? dialog.scrollHeight + 60 : document.documentElement.scrollHeight")
+        if needed > height:
+            self.d.execute_cdp_cmd("Emulation.setDeviceMetricsOverride", screen | {"height": min(needed, 4000)})
         self.d.execute_cdp_cmd("Emulation.setEmulatedMedia", {"features": [{"name": "prefers-color-scheme", "value": "dark" if dark else "light"}]})
         self.d.execute_async_script("requestAnimationFrame(() => requestAnimationFrame(arguments[0]))")
         self.d.save_screenshot(os.path.join(self.o.shots, f"{name}.png"))
-        wide = self.d.execute_script("return document.documentElement.scrollWidth - document.documentElement.clientWidth")
+        wide = self.d.execute_script("return Math.max(...[document.documentElement, ...document.querySelectorAll('dialog')].map((e) => e.scrollWidth - e.clientWidth))")
         self.d.execute_cdp_cmd("Emulation.clearDeviceMetricsOverride", {})
         self.d.execute_cdp_cmd("Emulation.setEmulatedMedia", {"features": []})
         if wide > 0:
@@ -213,15 +233,15 @@ def create(p):
     p.press("Next")
     p.says("Name: 1 to 63 letters")
     p.write("name", p.o.vm)
-    p.pick("[name=source]", "kernel")
+    p.write("source", "kernel")
     p.press("Next")
     p.write("kernel", p.o.kernel)
     p.write("initrd", p.o.initrd)
     p.write("append", f"console=ttyS0 quiet {p.o.append} {EVIL}")
     p.press("Next")
-    p.write("memory_mib", "128")
+    p.write("memory_mib", "128M")
     p.write("cpus", "1")
-    p.write("size", "0.001")
+    p.write("size", "1M")
     p.write("bridge", p.o.network)
     p.shots("create")
     p.press("Next")
@@ -242,8 +262,8 @@ def place(p):
 def migrate(p):
     was = place(p)
     to = next(n for n in ("n1", "n2", "n3") if n != was)
-    p.until("it can be moved", lambda: p.d.find_element(By.CSS_SELECTOR, ".pick select"))
-    p.pick(".pick select", to)
+    p.press("Migrate…")
+    p.write("to", to)
     p.says(f"{was} → {to}")
     p.shot("migrate-plan")
     p.progress(lambda: p.press("Migrate", "dialog"))
@@ -291,8 +311,9 @@ def cut(p):
     """The power of the VM's node is cut, but never that of the one that serves the page."""
     node = place(p)
     if node == "n1":
-        p.until("it can be moved", lambda: p.d.find_element(By.CSS_SELECTOR, ".pick select"))
-        p.pick(".pick select", "n2")
+        p.press("Migrate…")
+        p.write("to", "n2")
+        p.says("n1 → n2")
         p.press("Migrate", "dialog")
         node = p.until("it is on n2", lambda: p.d.find_element(By.CSS_SELECTOR, ".facts dd a[href^='#/node/']").text == "n2" and "n2", 300)
         p.until("it runs there", lambda: p.d.find_element(By.CSS_SELECTOR, ".title .state").text == "running", 300)
@@ -347,7 +368,7 @@ def stale(p):
 
 
 PARTS = [wrong_password, log_in, look, keyboard, create, migrate, drain, serial, cut, showcase, viewer, stale, *browser_manage.PARTS, *browser_storage.PARTS, *browser_protect.PARTS,
-         *browser_access.PARTS, *browser_import.PARTS, *browser_outage.PARTS, *browser_drill.PARTS]
+         *browser_access.PARTS, *browser_import.PARTS, *browser_outage.PARTS, *browser_drill.PARTS, *browser_tour.PARTS]
 
 
 def play(p, part):
@@ -356,7 +377,7 @@ def play(p, part):
     try:
         next(f for f in PARTS if f.__name__ == part)(p)
         return True
-    except Failed as e:
+    except (Failed, AssertionError) as e:
         if not os.environ.get("HF_KEEP_GOING"):
             raise
         print(f"FAIL: {e}", flush=True)

@@ -26,7 +26,7 @@ def drill(p):
     p.says("never run")
     p.press("Run a drill…")
     p.until("the dialog is open", lambda: p.texts("dialog [name=steps]"))
-    p.pick("[name=steps]", "unattended")
+    p.write("steps", "unattended")
     p.shots("drill-dialog")
     p.press("Show the plan", "dialog")
     p.says("watchdog would be refused: volume vol1")
@@ -42,8 +42,9 @@ def drill(p):
     p.says("n1 to n2")
     assert json.loads(download(p, "JSON, without names", "drill.json"))["anonymous"]
     assert "node 1 to node 2" in download(p, "HTML, without names", "drill.html")
-    fill(p, "Schedule…", "Save", schedule="sat 05:00")
-    p.says("sat 05:00")
+    fill(p, "Schedule…", "Save", **{"schedule-day": "sat"})
+    p.says("Every Saturday at 04:00")
+    closed(p)
     fill(p, "Schedule…", "Save", schedule="manual")
     closed(p)
 

@@ -32,51 +32,52 @@ def idle(p):
 
 def settings(p):
     name, label = p.o.vm, "<b>Büro</b> Сервер"
-    p.go(f"vm/{name}/settings")
     labels = {row["label"] for row in p.api("vm-settings")["settings"]
               if row["scope"] in ("vm", "policy") and row["applies"] != "create"}
-    p.until("every setting is shown", lambda: labels == set(p.texts("dt")))
-    fill(p, "Edit…", "Save", "[data-key=General]", display_name=label, tags="web, prod")
+    p.go(f"vm/{name}/devices")
+    hardware = set(p.until("the hardware is shown", lambda: p.texts(".card dt")))
+    p.go(f"vm/{name}/settings")
+    p.until("every setting is shown", lambda: labels == hardware | set(p.texts("dt")))
+    fill(p, "Edit…", "Save", "[data-key=General]", display_name=label, **{"tags-new": "web, prod"})
     p.says(label)
     p.until("the tags are set", lambda: set(vm(p, name)["policy"]["tags"]) == {"web", "prod"})
-    for values in ({"failover_limit": "5"}, {"failover_period_s": "600"}):
+    for values in ({"failover_limit": "5"}, {"failover_period_s": "10m"}):
         fill(p, "Edit…", "Save", "[data-key=Availability]", **values)
         idle(p)
     p.until("a setting keeps its other half", lambda: vm(p, name)["policy"].items()
             >= {"failover_limit": 5, "failover_period_s": 600}.items())
-    fill(p, "Edit…", "Save", "[data-key=Hardware]", memory_mib="192", cpus="many")
+    p.go(f"vm/{name}/devices")
+    fill(p, "Edit…", "Save", "[data-key=Hardware]", memory_mib="192M", cpus="many")
     p.says("vCPUs: expected a whole number")
     p.write("cpus", "99999")
     p.press("Save", "dialog")
-    p.until("the refusal is in the dialog", lambda: "cpus" in p.texts("dialog .error")[0])
-    p.shots("settings-dialog")
+    p.until("the range is at the field", lambda: "1 to" in "".join(
+        p.texts("[data-key=field-cpus] .error")))
     p.write("cpus", "1")
+    p.write("sockets", "2")
+    p.press("Save", "dialog")
+    p.until("the cluster's refusal is at a field, in the form's words", lambda: [
+        text for text in p.texts("dialog .field .error") if "“" in text and "--" not in text])
+    p.shots("settings-dialog")
+    p.write("sockets", "")
     p.press("Save", "dialog")
     p.says("pending: 192 MiB")
     p.shots("settings")
     p.press("Discard pending changes")
     p.until("nothing is pending", lambda: not vm(p, name)["pending"])
+    p.go(f"vm/{name}/settings")
     fill(p, "Edit…", "Save", "[data-key='CPU resources']", cpu_weight="200", cpu_limit="150")
     p.go(f"vm/{name}")
     p.says("weight 200, limit 150%")
     p.shots("cpu-resources")
 
 
-def wizard(p, name, source, *steps):
+def wizard(p, name, source, *steps, **first):
     p.go("new-vm")
-    p.write("name", name)
-    p.pick("[name=source]", source)
-    p.press("Next")
-    for number, values in enumerate(steps, 1):
+    for number, values in enumerate([{"source": source, **first, "name": name}, *steps]):
         p.until("the next step is shown", lambda: len(p.texts(".wizard .done")) == number)
         for key, value in values.items():
-            if value is True:
-                p.click(f"[name={key}]")
-            elif key == "os":
-                p.pick("[name=os]", value)
-                p.says("Empty for the default")
-            else:
-                p.write(key, value)
+            p.write(key, value)
         p.press("Next")
     p.click("[name=start]")
     p.press("Create the VM")
@@ -85,9 +86,9 @@ def wizard(p, name, source, *steps):
 
 def devices(p):
     wizard(p, "batch1", "kernel", {"kernel": p.o.kernel, "initrd": p.o.initrd},
-           {"memory_mib": "128", "cpus": "1", "size": "", "bridge": ""})
+           {"memory_mib": "128M", "cpus": "1", "size": "", "bridge": ""})
     p.go("vm/batch1/devices")
-    fill(p, "Add disk…", "Add disk", path="batch1.img", size="0.0078125")
+    fill(p, "Add disk…", "Add disk", size="8M")
     idle(p)
     fill(p, "Set I/O limits…", "Set I/O limits", iops="500")
     idle(p)
@@ -96,7 +97,7 @@ def devices(p):
     fill(p, "Add NIC…", "Add NIC", switch=p.o.network or "vmbr0", mac="52:54:00:00:28:01")
     p.says("52:54:00:00:28:01")
     p.shots("devices")
-    fill(p, "Edit NIC…", "Edit NIC", mac="52-54-00-00-28-0A")
+    fill(p, "Edit NIC…", "Save", mac="52-54-00-00-28-0A")
     p.says("52:54:00:00:28:0a")
     fill(p, "Remove NIC…", "Remove NIC")
     p.says("The VM has no NICs")
@@ -108,7 +109,7 @@ def several(p):
     """Clones the VM of devices() as a template, and deletes both from the list."""
     p.go("vm/batch1/settings")
     p.press("Edit…", "[data-key=General]")
-    p.click("[name=template]")
+    p.write("template", True)
     p.press("Save", "dialog")
     idle(p)
     wizard(p, "batch2", "template", {})
@@ -131,13 +132,13 @@ def cluster(p):
     p.until("the setting is stored", lambda: p.api("status")["settings"]["migrations-in"] == 3)
     closed(p)
     p.press("Edit…", "[data-key=Failover]")
-    p.pick("dialog [name=fast-failover]", "2")  # observe
+    p.write("fast-failover", "2")  # observe
     p.press("Save", "dialog")
     p.until("the choice is stored", lambda: p.api("status")["settings"]["fast-failover"] == 2)
     p.go("node/n1")
     p.says("For a faster failover")
     p.go("cluster/notifications")
-    fill(p, "Add recipient…", "Add recipient", to="mail:root@localhost")
+    fill(p, "Add recipient…", "Add recipient", to="root@localhost")
     p.says("Sent by")
     p.shots("notifications")
     fill(p, "Remove…", "Remove")
@@ -153,8 +154,7 @@ def resources(p):
         return p.api("status")["resources"][0]["node"]
 
     p.go("resources")
-    fill(p, "Add resource…", "Add resource", name="dummy", agent="ocf:heartbeat:Dummy",
-         parameters="fake=a=b")
+    fill(p, "Add resource…", "Add resource", agent="ocf:heartbeat:Dummy", parameters="fake=a=b")
     p.until("the resource exists",
             lambda: [r["parameters"] for r in p.api("status")["resources"]] == [{"fake": "a=b"}])
     idle(p)
@@ -163,7 +163,7 @@ def resources(p):
     p.until("the parameter is removed", lambda: not p.api("status")["resources"][0]["parameters"])
     idle(p)
     to = "n1" if p.until("the resource runs", resource_node) == "n2" else "n2"
-    fill(p, f"Move to {to}…", f"Move to {to}")
+    fill(p, "Move…", "Move", to=to)
     p.until("the resource has moved", lambda: resource_node() == to)
     idle(p)
     fill(p, "Stop…", "Stop")
@@ -175,31 +175,34 @@ def resources(p):
 
 def networks(p):
     p.go("networks")
-    fill(p, "Create network…", "Save", name="tenant", vni="0")
-    p.says("allowed 1 to")
+    fill(p, "Create network…", "Create network", name="tenant", vni="0")
+    p.says("allowed are 1 to")
     p.write("vni", "77")
-    p.press("Save", "dialog")
+    p.press("Create network", "dialog")
     p.says("VNI 77")
     fill(p, "Edit…", "Save", "[data-key=network]", vni="78")
     p.says("VNI 78")
-    fill(p, "Create ACL…", "Save", name="web", rules="deny in tcp port 22 # <b>x</b>")
-    p.says("Rules: deny in tcp port 22 # <b>x</b>")
     p.shots("networks")
-    for kind in ("network", "acl"):
-        closed(p)
-        fill(p, "Delete…", "Delete", f"[data-key={kind}]")
+    closed(p)
+    fill(p, "Delete…", "Delete", "[data-key=network]")
+    closed(p)
+    p.go("networks/acls")
+    fill(p, "Create ACL…", "Create ACL", name="web", rules="deny in tcp port 22 # <b>x</b>")
+    p.says("Rules: deny in tcp port 22 # <b>x</b>")
+    closed(p)
+    fill(p, "Delete…", "Delete", "[data-key=acl]")
     p.until("both are deleted", lambda: not p.api("network-list")["objects"])
 
 
 def connections(p):
     """No server answers here; t-connections has real ones."""
-    p.go("storage")
-    fill(p, "Add share…", "Add", name="nas", source="nas")
-    p.says("allowed SERVER:/EXPORT or //SERVER/SHARE")
+    p.go("storage/connections")
+    fill(p, "Add share…", "Add share", source="nas")
+    p.says("Allowed: SERVER:/EXPORT or //SERVER/SHARE")
     for name, value in ("source", "//192.0.2.9/<b>x"), ("user", "backup"), ("password", "secret"):
         p.write(name, value)
     p.shots("share-dialog")
-    p.press("Add", "dialog")
+    p.press("Add share", "dialog")
     p.says("Source: //192.0.2.9/<b>x")
     p.says("not mounted")
     fill(p, "Edit…", "Save", "[data-key=share]", options="ro")
@@ -208,6 +211,7 @@ def connections(p):
     closed(p)
     fill(p, "Remove…", "Remove", "[data-key=share]")
     p.until("the share is removed", lambda: not p.api("storage-list")["objects"])
+    p.go("storage")
     fill(p, "Rescan LUNs", "Close")
     p.go("cluster")
     with tempfile.TemporaryDirectory() as directory:
@@ -225,6 +229,7 @@ def install(p):
     with open(iso, "wb") as file:
         file.truncate(size)
     p.go("new-vm")
+    p.write("os", "linux")
     p.write("name", "setup")
     p.press("Next")
     for outcome in ("setup+1.iso uploaded", "setup+1.iso failed"):  # no file is overwritten
@@ -234,8 +239,8 @@ def install(p):
         (f["name"], f["size"]) for f in p.api("volume-files", volume=p.o.volume)["files"]])
     p.shots("wizard-iso")
     p.press("Next")
-    p.write("memory_mib", "128")
-    p.write("size", "0.001")
+    p.write("memory_mib", "128M")
+    p.write("size", "1M")
     p.write("bridge", "")
     p.press("Next")
     p.click("[name=start]")
@@ -253,7 +258,6 @@ def display(p):
     p.go("vm/setup/console")
     p.press("Start")
     p.until("the VM runs", lambda: p.texts(".title .state") == ["running"])
-    p.press("Show the display")
     p.until("the screen is shown", lambda: p.d.execute_script(pixel) == [0, 0, 255, 255])
     p.shots("display")
     p.press("Ctrl-Alt-Del")
@@ -266,8 +270,8 @@ def display(p):
 
 
 def records(p):
-    p.go("cluster/tokens")
-    fill(p, "Create token…", "Create", name="monitor", days="7")
+    p.go("access/tokens")
+    fill(p, "Create token…", "Create", name="monitor", days="30")
     p.until("the token is shown", lambda: any(p.texts("dialog code")))
     p.press("Close", "dialog")
     p.says("Created by")

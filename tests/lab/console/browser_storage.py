@@ -5,7 +5,7 @@ import shutil
 
 from browser_manage import fill, idle, vm, wizard
 
-SMALL = {"memory_mib": "128", "cpus": "1", "bridge": ""}
+SMALL = {"memory_mib": "128M", "cpus": "1", "bridge": ""}
 
 
 def files(p, path=""):
@@ -37,37 +37,42 @@ def from_iso(p):
     p.says("The directory is empty")
     upload(p, "debian.iso")
     p.press("vol1/")
-    wizard(p, "installer", "iso", {"file": "iso/debian.iso"},
-           {**SMALL, "size": "0.0078125", "thin": True})
+    wizard(p, "installer", "iso", {"file": "vol1/iso/debian.iso"},
+           {**SMALL, "size": "8M", "thin": True})
     p.until("the disk is thin", lambda: vm(p, "installer")["disks"][0]["thin"])
     p.press("Start")
     in_state(p, "running")
-    fill(p, "Back up…", "Back up", to="vol1/backups")
+    p.go("vm/installer/backups")
+    fill(p, "Back up to a directory…", "Back up", to="vol1")
     done(p, "the backup has files", lambda: files(p, "backups"))
     fill(p, "Power off…", "Power off")
     in_state(p, "stopped")
 
 
 def windows(p):
-    wizard(p, "win", "iso", {"file": "iso/debian.iso"},
-           {"os": "windows-11", "bridge": "", "size": "0.0078125"})
+    p.go("volume/vol1/files/iso")
+    upload(p, "virtio-win.iso")
+    wizard(p, "win", "iso", {"file": "vol1/iso/debian.iso"}, {"bridge": "", "size": "8M"},
+           os="windows-11")
     p.says("a disk of 64 GiB")
     keys = "memory_mib", "cpus", "firmware", "tpm", "secure_boot"
-    p.until("the cluster's defaults apply",
+    p.until("the defaults of Windows apply",
             lambda: [vm(p, "win")[key] for key in keys] == [4096, 2, "uefi", True, True])
+    assert {d["slot"]: d["path"] for d in vm(p, "win")["disks"] if d["cdrom"]} == {
+        1: "iso/debian.iso", 2: "iso/virtio-win.iso"}
     p.api("vm-delete", name="win")
     idle(p)
 
 
 def from_cloud_image(p):
-    wizard(p, "cloud", "cloud", {"file": "jammy.raw"}, {**SMALL, "size": "0.015625"},
+    wizard(p, "cloud", "cloud", {"file": "vol1/jammy.raw"}, {**SMALL, "size": "16M"},
            {"ssh_keys": "ssh-ed25519 AAAA alice"})
     done(p, "the disk has grown", lambda: files(p)["cloud.img"] == 16 << 20)
 
 
 def firmware_set(p, firmware):
     p.press("Change firmware…")
-    p.pick("[name=firmware]", firmware)
+    p.write("firmware", firmware)
     p.press("Change firmware", "dialog")
     idle(p)
 
@@ -79,20 +84,26 @@ def disk_forms(p):
     p.go("volume/vol1/files")
     upload(p, "own.raw")
     upload(p, "tools.iso")
-    wizard(p, "inplace", "disk", {"file": "own.raw"}, SMALL)
+    wizard(p, "inplace", "disk", {"file": "vol1/own.raw"}, SMALL)
     p.go("vm/inplace/devices")
-    fill(p, "Grow…", "Grow", size="0.015625")
+    fill(p, "Grow…", "Grow", size="16M")
     done(p, "the file has grown", lambda: files(p)["own.raw"] == 16 << 20)
-    fill(p, "Move…", "Move", path="moved.raw")
-    done(p, "the disk has moved", lambda: disks()[0]["path"] == "moved.raw")
-    fill(p, "Insert CD…", "Insert CD", path="tools.iso")
+    for volume in "vol2", "vol1":
+        fill(p, "Move…", "Move")
+        done(p, "the disk has moved", lambda: disks()[0]["volume"] == volume)
+        p.until("the page has the disk's place", lambda: volume in p.texts("[data-key=disks] a"))
+    fill(p, "Insert CD…", "Insert CD", file="vol1/tools.iso")
     done(p, "the CD is inserted", lambda: disks()[-1].get("cdrom"))
     fill(p, "Eject…", "Eject")
     done(p, "the ISO is kept", lambda: len(disks()) == 1 and "tools.iso" in files(p))
-    fill(p, "Add disk…", "Add disk", path="data.img", size="0.0078125")
-    done(p, "the disk is listed", lambda: "data.img" in p.texts("tbody code"))
+    fill(p, "Add disk…", "Add disk", size="8M")
+    done(p, "the disk is listed", lambda: "inplace-disk2.img" in p.texts("tbody code"))
     fill(p, "Detach…", "Detach", "[data-key=row-1]")
-    done(p, "the image is kept", lambda: len(disks()) == 1 and "data.img" in files(p))
+    done(p, "the image is kept", lambda: len(disks()) == 1 and "inplace-disk2.img" in files(p))
+    fill(p, "Add disk…", "Add disk", size="8M")
+    done(p, "the kept file is not reused", lambda: disks()[-1]["path"] == "inplace-disk2-2.img")
+    fill(p, "Delete…", "Delete", "[data-key=row-1]")
+    done(p, "the disk is deleted", lambda: "inplace-disk2-2.img" not in files(p))
     firmware_set(p, "uefi")
     done(p, "the firmware is UEFI", lambda: vm(p, "inplace")["firmware"] == "uefi")
 
@@ -109,7 +120,7 @@ def pending_forms(p):
     done(p, "the seed is attached", lambda: "seed" in vm(p, "inplace")["disks"][-1]["path"])
     p.press("Start")
     in_state(p, "running")
-    fill(p, "Insert CD…", "Insert CD", path="tools.iso")
+    fill(p, "Insert CD…", "Insert CD", file="vol1/tools.iso")
     done(p, "the CD is inserted", lambda: hardware() == ("bios", ["tools.iso"], {}))
     firmware_set(p, "uefi")
     done(p, "the firmware is pending", lambda: hardware() == (
@@ -120,7 +131,7 @@ def pending_forms(p):
     fill(p, "Reset…", "Reset")
     done(p, "nothing is pending", lambda: hardware() == ("bios", ["tools.iso"], {}))
     in_state(p, "running")
-    fill(p, "Stop with timeout…", "Stop with timeout", timeout_s="2")
+    fill(p, "Stop with timeout…", "Stop with timeout", timeout_s="2s")
     in_state(p, "stopped")
 
 
@@ -166,7 +177,7 @@ def merge_forms(p):
 
 def vm_forms(p):
     p.go("vm/cloud")
-    fill(p, "Export…", "Export", to="vol1/export")
+    fill(p, "Export…", "Export", to="vol1", **{"to-path": "export"})
     done(p, "the export has files", lambda: files(p, "export"))
     fill(p, "Clone…", "Clone", to="copy")
     done(p, "the clone exists", lambda: vm(p, "copy"))
@@ -174,7 +185,7 @@ def vm_forms(p):
     fill(p, "Rename…", "Rename", to="renamed")
     p.until("the page follows the VM", lambda: p.texts("h1") == ["VM renamed"])
     ovf = next(name for name in files(p, "export") if name.endswith(".ovf"))
-    wizard(p, "imported", "import", {"file": f"export/{ovf}"}, {"bridge": ""})
+    wizard(p, "imported", "import", {"file": f"vol1/export/{ovf}"}, {"bridge": ""})
     p.until("the memory is the source's", lambda: vm(p, "imported")["memory_mib"] == 128)
     p.until("all tasks but the cancelled merge and the skipped drill are done", lambda: [
         (t["command"], t["name"]) for t in p.api("task-list")["tasks"]
@@ -186,7 +197,7 @@ def fault_tolerance(p):
     def setting_pick(value):
         p.go("vm/installer/settings")
         p.press("Edit…", "[data-key=Availability]")
-        p.pick("[name=fault_tolerance]", value)
+        p.write("fault_tolerance", value)
         p.press("Save", "dialog")
         idle(p)
         p.go("vm/installer")
@@ -244,14 +255,17 @@ def volume_forms(p):
     p.press("Cancel", "dialog")
     idle(p)
     to = "n1" if owners()["vol2"] == "n3" else "n3"
-    fill(p, f"{to}…", "Move the ownership")
+    fill(p, "Change owner…", "Change owner", to=to)
     done(p, f"{to} owns the volume", lambda: owners()["vol2"] == to)
     fill(p, "Remove…", "Remove")
     done(p, "the volume is removed", lambda: "vol2" not in owners())
     p.go("storage")
     p.press("Add volume…", "[data-key=luns]")
+    p.write("lun", next(lun["id"] for lun in p.api("luns")["luns"]
+                        if lun["found"] and not lun.get("volume")))
     p.write("name", "vol3")
-    p.pick("[name=mode]", "force")
+    p.write("mode", "force")
+    p.says("Destroys what the LUN contains")
     p.shots("add-volume")
     p.press("Add volume", "dialog")
     done(p, "the volume is added", lambda: owners().get("vol3"))
@@ -268,12 +282,12 @@ def cluster_forms(p):
         fill(p, f"{action}…", action)
         done(p, f"{action}ed", lambda: bool(p.api("summary")["disarmed"]) == (action == "Disarm"))
     p.press("Edit…", "[data-key=Migration]")
-    p.click("[name=migration-compress]")
+    p.write("migration-compress", True)
     p.shots("cluster-dialog")
     p.press("Save", "dialog")
     done(p, "the switch is on", lambda: p.api("summary")["settings"]["migration-compress"] == 1)
     p.go("cluster/fencing")
-    fill(p, "Add fence device…", "Add fence device", name="pdu", agent="fence_dummy", nodes="n3")
+    fill(p, "Add fence device…", "Add fence device", agent="fence_dummy", nodes=["n3"])
     done(p, "the device is listed", lambda: "fence_dummy" in p.texts("td"))
     p.shots("fence-devices")
     fill(p, "Remove…", "Remove")
@@ -283,8 +297,7 @@ def cluster_forms(p):
 def witness_forms(p):
     p.go("cluster/witness")
     p.press("Set witness…")
-    p.pick("[name=kind]", "disk")
-    p.write("place", next(lun["id"] for lun in p.api("luns")["luns"] if not lun.get("volume")))
+    p.write("kind", "disk")
     p.press("Set witness", "dialog")
     done(p, "the witness is set", lambda: p.api("summary")["witness"])
     fill(p, "Remove witness…", "Remove witness")
@@ -299,7 +312,9 @@ def operator(p):
                         ("vm/installer/devices", "I/O limits"), ("vm/installer/settings", "Tags")):
         p.go(page)
         p.says(words)
-        p.until(f"{page} offers no change", lambda: set(p.texts("main button")) <= {"Start"})
+        p.until(f"{page} offers no change", lambda: set(p.texts("main button"))
+                == set(p.texts(".title button")) and "Delete…" not in p.texts("main button")
+                and (page.startswith("vm/") or not p.texts("main button")))
     p.go("vm/installer")
     p.press("Start")
     in_state(p, "running")
