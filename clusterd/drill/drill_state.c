@@ -11,11 +11,11 @@ static json_t *order_json(const struct core_state *st)
 
 	if (order->phase == CORE_ORDER_NONE)
 		return json_null();
-	return json_pack("{s:I s:s s:s s:s s:s s:b s:I s:I}", "id", (json_int_t)order->id, "phase",
+	return json_pack("{s:I s:s s:s s:s s:s s:b s:I}", "id", (json_int_t)order->id, "phase",
 			 phases[order->phase], "step", core_drill_step(order->step)->name, "node",
 			 st->nodes[order->node].name, "subject", order->subject, "asks",
 			 !(CORE_DRILL_UNATTENDED >> order->step & 1), "hold_ms",
-			 (json_int_t)order->hold_ms, "go_ms", (json_int_t)order->go_ms);
+			 (json_int_t)order->hold_ms);
 }
 
 static json_t *nodes_json(const struct core_state *st)

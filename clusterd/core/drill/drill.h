@@ -81,7 +81,7 @@ enum core_drill_phase {
 };
 
 struct core_drill_order {
-	uint64_t id, go_ms;
+	uint64_t id;
 	uint8_t phase, step;
 	uint8_t node;	      /* the victim, or 0 */
 	core_nodes keys_lost; /* nodes that have found their key gone since PREPARE */

@@ -139,7 +139,6 @@ static void go(struct core_state *st, struct core_answer *ans)
 	if (ans->err)
 		return;
 	order->phase = CORE_ORDER_GO;
-	order->go_ms = st->clock_ms;
 	core_text_join(cause.text, sizeof(cause.text), core_drill_step(order->step)->name,
 		       order->node ? " on node " : "", st->nodes[order->node].name,
 		       order->subject[0] ? ": " : "", order->subject, NULL);

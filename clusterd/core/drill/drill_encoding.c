@@ -29,7 +29,6 @@ static void code_item(struct coder *c, struct core_drill_item *item)
 static void code_order(struct coder *c, struct core_drill_order *order)
 {
 	code_u64(c, &order->id);
-	code_u64(c, &order->go_ms);
 	code_limit8(c, &order->phase, CORE_ORDER_SKIPPED);
 	code_limit8(c, &order->step, CORE_DRILL_STEPS - 1);
 	code_node(c, &order->node, true);
