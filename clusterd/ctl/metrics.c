@@ -210,9 +210,8 @@ static void sample(FILE *out, const struct metric *m, const json_t *object)
 
 void ctl_metrics_print(FILE *out, const json_t *status)
 {
-	fprintf(out,
-		"# HELP holdfast_info The cluster, and the node that answers.\n# TYPE holdfast_info gauge\n"
-		"holdfast_info{cluster=\"%.64s\",node=\"%.64s\",log=\"%.32s\"} 1\n",
+	ctl_metric_begin(out, "holdfast_info", "The cluster, and the node that answers.", "gauge");
+	fprintf(out, "holdfast_info{cluster=\"%.64s\",node=\"%.64s\",log=\"%.32s\"} 1\n",
 		ctl_text(status, "cluster"), ctl_text(status, "node"), ctl_text(status, "state"));
 	for (unsigned i = 0; i < CL_ARRAY_LEN(metrics); i++) {
 		const struct metric *m = &metrics[i];
@@ -221,7 +220,7 @@ void ctl_metrics_print(FILE *out, const json_t *status)
 
 		if (!from)
 			continue;
-		fprintf(out, "# HELP %s %s\n# TYPE %s %s\n", m->name, m->help, m->name, m->counter ? "counter" : "gauge");
+		ctl_metric_begin(out, m->name, m->help, m->counter ? "counter" : "gauge");
 		if (!json_is_array(from)) {
 			sample(out, m, from);
 			continue;

@@ -156,11 +156,16 @@ units_install() {  # units_install NODE...: the staged files on nodes with syste
 }
 
 guide_commands() { sed -n "/^## $2\$/,/^## /s/^    //p" "$LAB_DIR/../../docs/guide/$1"; }  # guide_commands PAGE HEADING
-guide_run() {  # guide_run PAGE HEADING SED-SCRIPT: runs the section's commands on n1, in /root
-	local line count=0
+# guide_run PAGE HEADING SED-SCRIPT [HOOK]: runs each command of the section in /root of the node in its prompt.
+# A command must exit with 0, or as its comment "# exit status N" says. HOOK runs before each command, and may change $line.
+guide_run() {
+	local line status count=0
 	while read -r -u 3 line; do
-		on n1 sh -c "cd /root; ${line#*# }" || fail "$line"
-		count=$((count + 1))
+		status=0 count=$((count + 1))
+		"${4:-:}"
+		[[ $line != *'# exit status'* ]] || status=${line##* }
+		on "${line%%#*}" sh -c "cd /root; ${line#*# }"
+		is "$status" $? "$line"
 	done 3< <(guide_commands "$1" "$2" | sed "$3")
 	[ $count -gt 0 ] || fail "the guide has no commands under '$2'"
 }

@@ -35,22 +35,15 @@ points_are() { test "$(points | wc -l)" "$@"; }
 more_than() { [ "$(wc -l < "$W/acks")" -gt "$1" ]; }
 goes_on() { wait_for 600 "the client gets more acknowledgements" more_than $(($(wc -l < "$W/acks") + 10)); }
 
-runbook() {  # runbook HEADING
-	local line status n count=0
-	while read -r -u 3 line; do
-		status=0 count=$((count + 1))
-		for n in 1 2; do
-			[[ $line != *ADDRESS$n* ]] || line=${line//ADDRESS$n/$(cluster_address n$n)}
-			[[ $line != *FINGERPRINT$n* ]] || line=${line//FINGERPRINT$n/$(field n$n .fingerprint)}
-		done
-		line=${line/--size 2T/--size 1G}
-		[[ $line != *'# exit status'* ]] || status=${line##* }
-		[[ $line != *'volume add'* ]] || wait_for 120 "n2 is up" all_up 1 n2
-		on "${line%%#*}" sh -c "${line#*# }"
-		is "$status" $? "$line"
-	done 3< <(guide_commands disaster-recovery.md "$1")
-	[ $count -gt 0 ] || fail "the guide has no commands under '$1'"
+runbook_prepare() {
+	local n
+	for n in 1 2; do
+		[[ $line != *ADDRESS$n* ]] || line=${line//ADDRESS$n/$(cluster_address n$n)}
+		[[ $line != *FINGERPRINT$n* ]] || line=${line//FINGERPRINT$n/$(field n$n .fingerprint)}
+	done
+	[[ $line != *'volume add'* ]] || wait_for 120 "n2 is up" all_up 1 n2
 }
+runbook() { guide_run disaster-recovery.md "$1" 's/--size 2T/--size 1G/' runbook_prepare; }  # runbook HEADING
 
 site_loss() {
 	goes_on

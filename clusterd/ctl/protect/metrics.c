@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* Replicas and backups for Prometheus. */
+#include "clusterd/ctl/metrics.h"
 #include "clusterd/ctl/protect/protect.h"
 
 static const struct metric {
@@ -65,13 +66,18 @@ static void targets_print(FILE *out, const json_t *targets)
 {
 	const json_t *target;
 
-	fputs("# HELP holdfast_backup_target_sheet_pending Whether nobody has received the "
-	      "repository's recovery sheet.\n# TYPE holdfast_backup_target_sheet_pending gauge\n",
-	      out);
+	ctl_metric_begin(out, "holdfast_backup_target_sheet_pending",
+			 "Whether nobody has received the repository's recovery sheet.", "gauge");
 	for (size_t i = 0; (target = json_array_get(targets, i)); i++)
 		fprintf(out, "holdfast_backup_target_sheet_pending{target=\"%s\"} %d\n",
 			ctl_text(target, "name"),
 			json_is_true(json_object_get(target, "sheet_pending")));
+}
+
+static void count_print(FILE *out, const char *name, const char *help, const json_t *list)
+{
+	ctl_metric_begin(out, name, help, "gauge");
+	fprintf(out, "%s %zu\n", name, json_array_size(list));
 }
 
 void ctl_protect_metrics_print(FILE *out, const json_t *status)
@@ -80,7 +86,7 @@ void ctl_protect_metrics_print(FILE *out, const json_t *status)
 	for (const struct metric *m = metrics; m < metrics + CL_ARRAY_LEN(metrics); m++) {
 		const json_t *list = json_object_get(status, m->list);
 
-		fprintf(out, "# HELP %s %s\n# TYPE %s %s\n", m->name, m->help, m->name, m->type);
+		ctl_metric_begin(out, m->name, m->help, m->type);
 		for (size_t i = 0; i < json_array_size(list); i++) {
 			const json_t *row = json_array_get(list, i),
 				     *value = json_object_get(row, m->key);
@@ -105,16 +111,12 @@ void ctl_protect_metrics_print(FILE *out, const json_t *status)
 					json_number_value(value) * m->scale);
 		}
 	}
-	fprintf(out,
-		"# HELP holdfast_backup_exports VMs that are exported to other backup products.\n"
-		"# TYPE holdfast_backup_exports gauge\nholdfast_backup_exports %zu\n",
-		json_array_size(json_object_get(status, "exports")));
-	fprintf(out,
-		"# HELP holdfast_backup_excluded_disks Disks that a job does not back up.\n"
-		"# TYPE holdfast_backup_excluded_disks gauge\nholdfast_backup_excluded_disks %zu\n",
-		json_array_size(json_object_get(status, "excluded_disks")));
-	fprintf(out,
-		"# HELP holdfast_vms_unprotected VMs that have neither a backup nor a replica.\n"
-		"# TYPE holdfast_vms_unprotected gauge\nholdfast_vms_unprotected %zu\n",
-		json_array_size(json_object_get(status, "unprotected")));
+	count_print(out, "holdfast_backup_exports",
+		    "VMs that are exported to other backup products.",
+		    json_object_get(status, "exports"));
+	count_print(out, "holdfast_backup_excluded_disks", "Disks that a job does not back up.",
+		    json_object_get(status, "excluded_disks"));
+	count_print(out, "holdfast_vms_unprotected",
+		    "VMs that have neither a backup nor a replica.",
+		    json_object_get(status, "unprotected"));
 }
