@@ -39,7 +39,15 @@ static const struct ctl_command commands[] = {
 #include "clusterd/requests/verb_table.h"
 };
 
-/* The words of each command, by the same index. */
+#define CTL_DEFAULT_VERB(noun, verb) { noun, verb },
+
+static const struct {
+	const char *noun, *verb;
+} default_verbs[] = {
+#include "clusterd/requests/verb_table.h"
+};
+
+/* The words of each command, by its index in commands[]. */
 static struct ctl_words words[CL_ARRAY_LEN(commands)];
 
 static void words_make(void)
@@ -448,6 +456,17 @@ static bool timeout_follows_command(int argc, char **argv)
 	return false;
 }
 
+/* The verb that a noun followed by an option stands for, or NULL.  --help and --usage describe the whole group. */
+static const char *default_verb(int argc, char **argv)
+{
+	if (argc < 3 || argv[2][0] != '-' || strchr("hu", argv[2][strspn(argv[2], "-")]))
+		return NULL;
+	for (unsigned i = 0; i < CL_ARRAY_LEN(default_verbs); i++)
+		if (strcmp(argv[1], default_verbs[i].noun) == 0)
+			return default_verbs[i].verb;
+	return NULL;
+}
+
 /* A copy of the arguments, with the verb after the first word. */
 static char **verb_insert(int argc, char **argv, const char *verb)
 {
@@ -468,13 +487,13 @@ int main(int argc, char **argv)
 	struct option options[OPTIONS_MAX + 1];
 	bool used[OPTIONS_MAX] = { false }, help = false, syntax = false;
 	char warning[CD_DURATION_WARNING_MAX], what[CTL_HELP_TEXT_MAX];
+	const char *verb = default_verb(argc, argv);
 	const struct ctl_words *w;
 	int c, index, rc;
 
 	opterr = 0;
-	/* `drill` with options and no verb is `drill run`. */
-	if (argc > 2 && !strcmp(argv[1], "drill") && argv[2][0] == '-' && !strchr("hu", argv[2][strspn(argv[2], "-")]))
-		argv = verb_insert(argc++, argv, "run");
+	if (verb)
+		argv = verb_insert(argc++, argv, verb);
 	words_make();
 	ctl.command_timeout = timeout_follows_command(argc, argv);
 	options_make(options, command_among(argc, argv));

@@ -1,12 +1,13 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * An operator's verbs, for clusterd's local service and for clusterctl.  Each includes this file with its own
- * definitions of the three macros.  `clusterctl --help` lists the verbs of a group in this order.
+ * definitions of these macros.  `clusterctl --help` lists the verbs of a group in this order.
  *
  * CD_CHANGE(name, kind, members, run, usage)    a request that becomes a command of that kind for the core
  * CD_REQUEST(name, anywhere, members, serve)    a request that clusterd answers with a function of its own;
  *                                               anywhere: also on a node that is in no cluster
  * CTL_COMMAND(run, usage)                       a command of clusterctl with a function of its own
+ * CTL_DEFAULT_VERB(noun, verb)                  `clusterctl NOUN --OPTION...` means this verb
  *
  * name is the request's "do", members what else it may have (see cd_members_check()).  usage begins with the command's
  * words; clusterctl accepts the arguments and options that it shows.  run is clusterctl's function;
@@ -20,6 +21,9 @@
 #endif
 #ifndef CTL_COMMAND
 #define CTL_COMMAND(run, usage)
+#endif
+#ifndef CTL_DEFAULT_VERB
+#define CTL_DEFAULT_VERB(noun, verb)
 #endif
 
 CD_REQUEST("cluster-create", true, "name:s address:s token_ms:i restore:o", cd_cluster_create)
@@ -487,6 +491,7 @@ CD_REQUEST("support-report", false, "name:s id:s offset:i", cd_request_support_r
 CTL_COMMAND(ctl_support_report, "report [--to FILE] [--node NODE]")
 CD_REQUEST("drill-run", false, "steps:s network:s target:s memory_mib:i idle_volumes:s disruptive:b plan:b", cd_request_drill_run)
 CTL_COMMAND(ctl_drill_run, "drill run [--steps STEPS] [--network NETWORKS] [--target TARGET] [--memory SIZE] [--disruptive] [--idle-volumes VOLUMES] [--plan]")
+CTL_DEFAULT_VERB("drill", "run")
 CD_REQUEST("drill-show", false, "", cd_request_drill_show)
 CTL_COMMAND(ctl_drill_show, "drill show [--follow]")
 CD_REQUEST("drill-report", false, "anonymous:b", cd_request_drill_report)
@@ -508,3 +513,4 @@ CTL_COMMAND(ctl_validate, "validate [--with HOST,...] [--scratch LUN] [--share D
 #undef CD_CHANGE
 #undef CD_REQUEST
 #undef CTL_COMMAND
+#undef CTL_DEFAULT_VERB

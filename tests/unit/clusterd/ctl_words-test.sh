@@ -237,6 +237,8 @@ refused "$ctl" "--takeover-ms '1': allowed 3000" timing --takeover-ms 1
 refused "$ctl" "--token-ms '1e3': allowed 1000" timing --token-ms 1e3
 refused "$ctl" "--scratch needs a value" validate --scratch
 refused "$ctl" "expects an ID" validate --scratch "$(printf '\377')"
+"$ctl" drill --plan extra 2>&1 | grep -q "too many arguments.*drill run" || say "drill --plan is not drill run"
+"$ctl" drill --help | grep -q schedule || say "drill --help does not describe the group"
 refused "$ctl" "did you mean validate?" valdate
 refused "$ctl" "--paths does not belong" volume list --paths
 for row in 30:1 30s:0 30d:0 86400:0 0:0; do
