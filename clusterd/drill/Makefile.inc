@@ -17,3 +17,8 @@ test_programs += clusterd_drill_test
 clusterd_drill_test_SOURCES = tests/unit/clusterd/drill_test.c
 clusterd_drill_test_CFLAGS = $(libclusterd_io_a_CFLAGS)
 clusterd_drill_test_LDADD = libclusterctl.a $(CLUSTERD_LIBS) $(CUNIT_LIBS)
+
+test_programs += clusterd_drill_count_test
+clusterd_drill_count_test_SOURCES = tests/unit/clusterd/drill_count_test.c clusterd/ctl/drill/disks.c
+clusterd_drill_count_test_CFLAGS = $(clusterd_ctl_clusterctl_CFLAGS)
+clusterd_drill_count_test_LDADD = $(CLUSTERD_LIBS) $(CUNIT_LIBS)

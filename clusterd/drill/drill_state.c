@@ -114,6 +114,15 @@ static json_t *results_json(const struct core_state *st)
 	return results;
 }
 
+static int result_count(const struct core_state *st)
+{
+	int count = 0;
+
+	for (unsigned i = 0; i < st->drill.item_count; i++)
+		count += st->drill_items[i].task == st->drill.task;
+	return count;
+}
+
 static bool others_wait(const struct core_state *st)
 {
 	for (const struct core_vm *vm = st->vms; vm < st->vms + st->vm_count; vm++)
@@ -129,11 +138,11 @@ json_t *cd_drill_state(const struct core_state *st, uint8_t self, bool brief)
 {
 	const struct core_drill *d = &st->drill;
 	const struct core_job *task = core_job_find(st, d->task);
-	json_t *state =
-		json_pack("{s:b s:s s:I s:s s:o s:o s:o}", "ok", 1, "state",
-			  d->state == CORE_DRILL_RUNNING ? "running" : "ended", "task",
-			  (json_int_t)d->task, "self", st->nodes[self].name, "order",
-			  order_json(st), "nodes", nodes_json(st), "volumes", volumes_json(st));
+	json_t *state = json_pack("{s:b s:s s:I s:s s:o s:o s:o s:i}", "ok", 1, "state",
+				  d->state == CORE_DRILL_RUNNING ? "running" : "ended", "task",
+				  (json_int_t)d->task, "self", st->nodes[self].name, "order",
+				  order_json(st), "nodes", nodes_json(st), "volumes",
+				  volumes_json(st), "result_count", result_count(st));
 
 	if (!brief)
 		json_object_update_new(

@@ -34,6 +34,8 @@ void journal_store(void);
 void listener_start(void);
 /* Begins the measurements of a new order.  Returns {GUEST: generation} of the running guests. */
 json_t *listener_mark(void);
+/* If the drill has more results than before, assigns all writes so far to the finished items. */
+void listener_settle(json_int_t results);
 /* Whether each guest of that list has written since this time. */
 bool listener_all_wrote(const json_t *guests, json_int_t since_ms);
 

@@ -190,6 +190,20 @@ json_t *listener_mark(void)
 	return running;
 }
 
+void listener_settle(json_int_t results)
+{
+	json_t *journal = journal_lock(), *records, *record;
+	const char *guest, *generation;
+
+	if (results > ctl_number(journal, "results")) {
+		json_object_set_new(journal, "results", json_integer(results));
+		json_object_foreach(json_object_get(journal, "guests"), guest, records)
+			json_object_foreach(records, generation, record) json_object_set_new(
+				record, "settled_seq", json_integer(ctl_number(record, "seq")));
+	}
+	journal_unlock();
+}
+
 bool listener_all_wrote(const json_t *guests, json_int_t since_ms)
 {
 	const json_t *all = json_object_get(journal_lock(), "guests"), *generation;

@@ -191,6 +191,7 @@ int main(void)
 	while (view ? ctl_is(view, "state", "running") && ctl_number(view, "task") == task
 		    : cl_now_ms() < heard_ms + ORPHANED_MS) {
 		if (view) {
+			listener_settle(ctl_number(view, "result_count"));
 			order_follow(view);
 			heard_ms = cl_now_ms();
 		}

@@ -13,6 +13,7 @@ GUEST=10.77.3.60
 cluster_with_volume n1 n2 n3
 volume_add() { ctl n1 volume add vol2 --lun "$(ctl n1 lun list --json | jq -r '[.luns[].id] | max')" || fail "volume add"; }
 guide() { guide_run drill.md "$1" s/office/vmbr0/; }
+has_settled() { on n1 cat /var/lib/holdfast/drill.json | jq -e 'any(.guests[][]; .settled_seq > 0)' > /dev/null; }
 
 part_production() {
 	local before
@@ -71,6 +72,7 @@ part_production() {
 	ctl n1 drill schedule "$(on n1 date -d "+65 seconds" +%H:%M)" --steps migrate || fail "drill schedule"
 	task=$((task + 1))
 	wait_for 150 "the drill has started by itself" drill_is '.state == "running"'
+	wait_for 120 "the agent has noted which writes belong to the first result" has_settled
 	ctl n2 drill cancel || fail "drill cancel"
 	drill_ends cancelled
 	leaves_nothing n1 n2 n3

@@ -3,6 +3,8 @@
  * Has each node check the disks of its guests.  After an item only the recent stamps are read, so
  * that its cost does not grow with the drill's length; after a step, all are.
  */
+#include <sys/param.h>
+
 #include "clusterd/ctl/drill/worker.h"
 #include "clusterd/system/paths.h"
 
@@ -46,7 +48,25 @@ json_t *drill_disks_check(struct drill *d, const char *node, json_t *requests)
 	return verdicts;
 }
 
-/* Empties `requests`.  Returns how many stamps were checked for the first time. */
+/*
+ * The stamp up to which the guest's writes belong to earlier items.  A worker that has not checked
+ * the disk yet, as after the task has moved, takes that from the agents.
+ */
+static json_int_t counted_seq(const struct drill *d, const char *guest)
+{
+	const json_t *unused, *record;
+	const char *node, *generation;
+	json_int_t seq = 0;
+
+	if (json_object_get(d->judged, guest))
+		return ctl_number(d->judged, guest);
+	json_object_foreach(d->journals, node, unused) json_object_foreach(
+		json_object_get(drill_journal(d, node, "guests"), guest), generation, record) seq =
+		MAX(seq, ctl_number(record, "settled_seq"));
+	return seq;
+}
+
+/* Empties `requests`.  Returns how many of the checked stamps belong to this item. */
 static json_int_t verdicts_take(struct drill *d, const char *node, json_t *requests)
 {
 	json_auto_t *verdicts =
@@ -56,7 +76,7 @@ static json_int_t verdicts_take(struct drill *d, const char *node, json_t *reque
 
 	for (size_t i = 0; (verdict = json_array_get(verdicts, i)); i++) {
 		const char *name = ctl_text(json_array_get(requests, i), "name");
-		const json_int_t last = ctl_number(verdict, "last");
+		const json_int_t last = ctl_number(verdict, "last"), counted = counted_seq(d, name);
 		enum core_finding finding = (enum core_finding)ctl_number(verdict, "finding");
 
 		if (finding == CORE_FOUND_TWO_WRITERS && d->item.step == CORE_DRILL_EVICT)
@@ -67,8 +87,8 @@ static json_int_t verdicts_take(struct drill *d, const char *node, json_t *reque
 				   ctl_text(drill_guest(d, name), "volume"),
 				   ctl_text(verdict, "text"));
 		}
-		if (last > ctl_number(d->judged, name)) {
-			writes += last - ctl_number(d->judged, name);
+		if (last > counted) {
+			writes += last - counted;
 			json_object_set_new(d->judged, name, json_integer(last));
 		}
 	}
