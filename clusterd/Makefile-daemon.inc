@@ -74,6 +74,7 @@ libclusterd_io_a_SOURCES = %D%/daemon.h \
 	%D%/vms/lease_page.c %D%/vms/lease_page.h %D%/requests/request_volume_add.c \
 	%D%/access/access.c %D%/access/access.h \
 	%D%/requests/import_disks.c %D%/requests/import_disks.h \
+	%D%/requests/generated_names.c %D%/system/free_name.c %D%/system/free_name.h \
 	%D%/requests/audit.c %D%/requests/door.c %D%/requests/verb_class.c %D%/requests/verb_class.h \
 	%D%/requests/request_agent.c %D%/requests/request_boot_keys.c %D%/requests/request_nmi.c %D%/requests/request_run.c %D%/requests/request_unchanged.c %D%/requests/request_wait.c %D%/requests/request_witness.c \
 	%D%/requests/request_locks.c %D%/requests/request_volume_state.c %D%/requests/verb_table.h %D%/requests/view.c %D%/requests/view.h \

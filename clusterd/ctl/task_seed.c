@@ -12,6 +12,7 @@
 #include "clusterd/core/objects.h"
 #include "clusterd/ctl/ctl.h"
 #include "clusterd/ctl/seed.h"
+#include "clusterd/system/free_name.h"
 #include "clusterd/system/paths.h"
 #include "common/cl_cleanup.h"
 
@@ -20,7 +21,7 @@
 
 struct seed {
 	const char *vm, *volume;
-	char file[CL_NAME_MAX + 32];
+	char file[CORE_PATH_MAX];
 	uint8_t image[CTL_SEED_BYTES];
 };
 
@@ -62,7 +63,7 @@ static int seed_attach(struct ctl *ctl, const struct seed *seed, const char *rep
 	int rc = volume;
 
 	cd_path(path, sizeof(path), CD_DIR_STORAGE, "%s/%s", seed->volume, seed->file);
-	existed = access(path, F_OK) == 0; /* with the same data, possibly as another VM's disk */
+	existed = access(path, F_OK) == 0; /* the VM's own seed of the same data */
 	if (rc >= 0 && !existed)
 		rc = cd_file_write(path, 0600, seed->image, sizeof(seed->image));
 	if (rc < 0)
@@ -174,6 +175,25 @@ static int replace_at_start(struct ctl *ctl, const struct seed *seed, const json
 	return seed_attach(ctl, seed, "");
 }
 
+/* The VM's attached or pending seed of the same data is used again; any other file is left alone.
+ */
+static void name_choose(struct seed *seed, const json_t *disks, const char *pending)
+{
+	const size_t stem_len = strlen(seed->file) - strlen(".img");
+	const char *slash = strchr(pending, '/'), *own = slash ? slash + 1 : "";
+
+	for (size_t i = 0; i < json_array_size(disks); i++) {
+		const char *path = ctl_text(json_array_get(disks, i), "path");
+
+		if (strncmp(path, seed->file, stem_len) == 0)
+			own = path;
+	}
+	if (strncmp(own, seed->file, stem_len) == 0)
+		(void)snprintf(seed->file, sizeof(seed->file), "%s", own);
+	else
+		cd_free_name_choose(seed->volume, NULL, seed->file);
+}
+
 static int disks_change(struct ctl *ctl, struct seed *seed, const json_t *vm)
 {
 	const char *pending = ctl_text(json_object_get(vm, "pending"), "seed");
@@ -184,6 +204,7 @@ static int disks_change(struct ctl *ctl, struct seed *seed, const json_t *vm)
 	if (!seed->volume[0])
 		return ctl_error(ctl, CTL_FAILED, "EINVAL",
 				 "VM %s: cloud-init needs the first disk on a volume", seed->vm);
+	name_choose(seed, disks, pending);
 	if (strcmp(ctl_text(vm, "state"), "stopped") == 0 &&
 	    !json_is_true(json_object_get(vm, "saved")) && !pending[0])
 		return replace_now(ctl, seed, disks);

@@ -11,6 +11,7 @@
 #include "clusterd/ctl/ctl.h"
 #include "clusterd/ctl/seed.h"
 #include "clusterd/ctl/text_file.h"
+#include "clusterd/system/free_name.h"
 #include "clusterd/system/paths.h"
 #include "common/cl_cleanup.h"
 
@@ -34,7 +35,7 @@ static int file_take(const struct ctl *ctl, const char *option, const char *path
 }
 
 struct seed {
-	char disk[CL_NAME_MAX * 2 + 32]; /* as --disk takes it */
+	char disk[CL_NAME_MAX + CORE_PATH_MAX + 32]; /* as --disk takes it */
 	char target[PATH_MAX];		 /* "": there is none */
 	uint8_t image[CTL_SEED_BYTES];
 };
@@ -46,7 +47,7 @@ static int seed_build(const struct ctl *ctl, struct seed *seed)
 	char meta[2 * CL_NAME_MAX + 64];
 	struct ctl_seed_file files[] = { { "user-data", NULL, 0 }, { "meta-data", meta, 0 }, { "network-config", NULL, 0 } };
 	struct core_disk first;
-	char volume[CL_NAME_MAX], why[CTL_WHY_MAX];
+	char volume[CL_NAME_MAX], file[CORE_PATH_MAX], why[CTL_WHY_MAX];
 	int rc;
 
 	seed->target[0] = '\0';
@@ -65,10 +66,10 @@ static int seed_build(const struct ctl *ctl, struct seed *seed)
 	if (ctl_seed_build(seed->image, files, network ? 3 : 2) < 0)
 		return ctl_error(ctl, CTL_FAILED, "EFBIG", "--cloud-init %.300s%s: too large; allowed: 1000 KiB in all", ctl->cloud_init,
 				 network ? " and --network-config" : "");
-	snprintf(seed->disk, sizeof(seed->disk), "%s/%s-seed.img,readonly", volume, ctl->argv[0]);
-	cd_path(seed->target, PATH_MAX, CD_DIR_STORAGE, "%s/%s-seed.img", volume, ctl->argv[0]);
-	if (access(seed->target, F_OK) == 0)
-		return ctl_refuse(ctl, CTL_FAILED, CL_REASON_EXISTS | EIO, "%s: %s", seed->target, strerror(EEXIST));
+	snprintf(file, sizeof(file), "%s-seed.img", ctl->argv[0]);
+	cd_free_name_choose(volume, NULL, file);
+	snprintf(seed->disk, sizeof(seed->disk), "%s/%s,readonly", volume, file);
+	cd_path(seed->target, PATH_MAX, CD_DIR_STORAGE, "%s/%s", volume, file);
 	return CTL_OK;
 }
 

@@ -189,7 +189,8 @@ static void created_result(struct cd_effect *fx, int rc)
 	if (rc == 0)
 		cd_effect_done(fx);
 	else if (rc == -EEXIST || rc == -ENAMETOOLONG || rc == -EINVAL || rc == -EPERM || rc == -EACCES || rc == -ENOSPC)
-		cd_effect_failed(fx, -rc, "node %s: %s/%.100s: %s", fx->self, volume, path, strerror(-rc));
+		cd_effect_failed(fx, -rc, "node %s: %s/%.100s: %s%s", fx->self, volume, path, strerror(-rc),
+				 rc == -EEXIST ? "; move the file away, or choose another name" : "");
 	else
 		cd_effect_unknown(fx, "node %s: %s/%.100s: %s", fx->self, volume, path, strerror(-rc));
 }

@@ -62,6 +62,11 @@ int cd_vm_device_read(const struct cd *cd, enum core_scope scope, json_t *json, 
 void cd_request_vm_settings(struct cd *cd, struct cd_ipc_call *call, const json_t *request);
 void cd_request_vm_set(struct cd *cd, struct cd_ipc_call *call, const json_t *request);
 
+/* ---- generated_names.c ---- */
+/* Proposes or plans cmd, and frees it.  First each disk whose name is `generated` gets a free one (system/free_name.h). */
+void cd_request_propose_generated(struct cd *cd, struct cd_ipc_call *call, struct core_command *cmd,
+				  const bool generated[CORE_DISKS_MAX], bool plan);
+
 /* ---- request_firmware.c ---- */
 /* One disk more for cmd, on that volume: UEFI's variables. */
 void cd_nvram_add(const struct cd *cd, const char *volume, struct core_command *cmd);

@@ -22,7 +22,8 @@ static void disk_name(const struct core_disk *disk, const char *prefix, const ch
 	snprintf(out, CORE_PATH_MAX, "%s%s%s%.40s", prefix, name, more, end ? end : "");
 }
 
-static void config_make(const struct cd *cd, const struct core_vm *from, const char *volume, bool linked, bool instant, struct core_command *cmd)
+static void config_make(const struct cd *cd, const struct core_vm *from, const char *volume, bool linked, bool instant, struct core_command *cmd,
+			bool ret_generated[CORE_DISKS_MAX])
 {
 	const struct core_state *st = cd_state(cd);
 	char name[CL_NAME_MAX];
@@ -46,6 +47,7 @@ static void config_make(const struct cd *cd, const struct core_vm *from, const c
 			continue; /* a file of each node, which all may read */
 		cmd->vm.disks[i].sealed = linked && core_disk_layered(&cmd->vm.disks[i]);
 		snprintf(cmd->volume_names[i], CL_NAME_MAX, "%s", volume[0] && !shares ? volume : st->volumes[disk->volume].name);
+		ret_generated[i] = !shares;
 		if (!shares)
 			disk_name(disk, instant && cmd->vm.disks[i].sealed ? CORE_LINK_PREFIX : "", name, i, cmd->vm.disks[i].path);
 	}
@@ -57,6 +59,7 @@ void cd_request_vm_clone(struct cd *cd, struct cd_ipc_call *call, const json_t *
 	const struct core_vm *from = name ? core_vm_find(cd_state(cd), name, NULL) : NULL;
 	bool instant = json_is_true(json_object_get(request, "instant"));
 	bool linked = instant || json_is_true(json_object_get(request, "linked"));
+	bool generated[CORE_DISKS_MAX] = { false };
 	struct core_command *cmd;
 
 	if (!to)
@@ -77,10 +80,6 @@ void cd_request_vm_clone(struct cd *cd, struct cd_ipc_call *call, const json_t *
 	snprintf(cmd->name, sizeof(cmd->name), "%s", name);
 	snprintf(cmd->vm.name, sizeof(cmd->vm.name), "%s", to);
 	core_command_mean(cd_state(cd), cmd);
-	config_make(cd, from, cd_field_text(request, "volume"), linked, instant, cmd);
-	if (json_is_true(json_object_get(request, "plan")))
-		cd_request_plan(cd, call, cmd);
-	else
-		cd_request_propose(cd, call, cmd);
-	free(cmd);
+	config_make(cd, from, cd_field_text(request, "volume"), linked, instant, cmd, generated);
+	cd_request_propose_generated(cd, call, cmd, generated, json_is_true(json_object_get(request, "plan")));
 }

@@ -70,9 +70,5 @@ void cd_request_vm_firmware(struct cd *cd, struct cd_ipc_call *call, const json_
 	else
 		snprintf(cmd->disk, sizeof(cmd->disk), "%s/%s", st->volumes[nvram->volume].name, nvram->path);
 	core_command_mean(st, cmd);
-	if (plan)
-		cd_request_plan(cd, call, cmd);
-	else
-		cd_request_propose(cd, call, cmd);
-	free(cmd);
+	cd_request_propose_generated(cd, call, cmd, (const bool[CORE_DISKS_MAX]){ uefi }, plan);
 }

@@ -17,6 +17,7 @@
 #include "clusterd/core/vm/settings/platform.h"
 #include "clusterd/system/check.h"
 #include "clusterd/system/clock.h"
+#include "clusterd/system/free_name.h"
 #include "clusterd/system/node_file.h"
 #include "clusterd/system/paths.h"
 #include "clusterd/system/pki_gnutls.h"
@@ -41,6 +42,7 @@ struct vm_create {
 	struct core_command *cmd;
 	bool whose; /* owners can be asked whose disk a file is */
 	bool plan;
+	bool adds_nvram; /* the last disk is not the request's, and has a generated name */
 	bool uncopied; /* the plan's disks have no files yet */
 	bool measures; /* the log records the sizes of existing images */
 	bool limited; /* by overcommit-percent, so that an unknown size is refused */
@@ -129,6 +131,8 @@ static void vm_create_run(struct cd_job *job)
 	struct vm_create *create = (struct vm_create *)job;
 	const struct core_vm_config *vm = core_spec(&create->cmd->vm);
 
+	if (create->adds_nvram)
+		cd_free_name_choose(create->cmd->volume_names[vm->disk_count - 1], vm, create->cmd->vm.disks[vm->disk_count - 1].path);
 	create->rc = cd_vm_machine_check(vm, create->cmd->machine, create->defined, create->error, sizeof(create->error));
 	for (uint8_t i = 0; create->rc == 0 && i < vm->disk_count; i++)
 		create->rc = overlays_seen(create, i);
@@ -370,6 +374,7 @@ static void create_request(struct cd *cd, struct cd_ipc_call *call, const json_t
 	create = create_new(cd, call, CORE_CMD_VM_CREATE, name);
 	create->plan = plan;
 	rc = vm_config_read(cd, request, create->cmd, create->error, sizeof(create->error));
+	create->adds_nvram = create->cmd->vm.disk_count > json_array_size(json_object_get(request, "disks"));
 	create->cmd->machine = CORE_SET_MACHINE_ALL;
 	create_go(create, rc);
 }

@@ -74,9 +74,15 @@ on n1 rm -r /root/away /clusterstorage/vol1/back.img
 
 say "a clone that cannot be made"
 on n1 sh -c ': > /clusterstorage/vol1/half.img'
-refute "a clone writes to a file that was there" ctl n1 vm clone shop half --timeout 600
-is 0 "$(on n1 stat -c %s /clusterstorage/vol1/half.img)" "that file's size"
+on n1 mv /clusterstorage/vol1/edited.img /clusterstorage/vol1/away.img || fail mv
+refute "a clone of a missing file" ctl n1 vm clone shop half --timeout 600
 refused_as "ENOENT NOT_FOUND:" n1 vm show half
+on n1 mv /clusterstorage/vol1/away.img /clusterstorage/vol1/edited.img || fail mv
 
-for vm in shop copy fresh; do ctl n1 vm delete $vm || fail "vm delete"; done
+say "a clone beside a file of its name"
+ctl n1 vm clone shop half --timeout 600 || fail "vm clone"
+is '["half-2.img"]' "$(disks half)" "its disks"
+is 0 "$(on n1 stat -c %s /clusterstorage/vol1/half.img)" "that file's size"
+
+for vm in shop copy half fresh; do ctl n1 vm delete $vm || fail "vm delete"; done
 is "half.img setup.iso" "$(on n1 ls /clusterstorage/vol1 | xargs)" "what is left on the volume"
