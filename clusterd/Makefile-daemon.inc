@@ -76,8 +76,11 @@ libclusterd_io_a_SOURCES = %D%/daemon.h \
 	%D%/requests/import_disks.c %D%/requests/import_disks.h \
 	%D%/requests/audit.c %D%/requests/door.c %D%/requests/verb_class.c %D%/requests/verb_class.h \
 	%D%/requests/request_agent.c %D%/requests/request_boot_keys.c %D%/requests/request_nmi.c %D%/requests/request_run.c %D%/requests/request_unchanged.c %D%/requests/request_wait.c %D%/requests/request_witness.c \
-	%D%/requests/request_locks.c %D%/requests/request_volume_state.c %D%/requests/verb_table.h %D%/requests/view.c %D%/requests/view.h \
+	%D%/requests/each_node.c %D%/requests/each_node.h %D%/requests/request_volume_state.c %D%/requests/verb_table.h %D%/requests/view.c %D%/requests/view.h \
 	%D%/requests/vm_condition.c %D%/requests/vm_condition.h
+libclusterd_io_a_SOURCES += %D%/validate/accounts.c %D%/validate/accounts.h \
+	%D%/validate/directory.c %D%/validate/directory.h \
+	%D%/validate/node_inventory.c %D%/validate/node_inventory.h
 libclusterd_io_a_CFLAGS = $(AM_CFLAGS) $(QB_CFLAGS) $(COROSYNC_CFLAGS) $(SQLITE_CFLAGS) \
 	$(JANSSON_CFLAGS) $(GNUTLS_CFLAGS) $(SANLOCK_CFLAGS)
 
@@ -126,5 +129,6 @@ clusterd_ctl_clusterctl_SOURCES = \
 	%D%/ctl/vm_export.h %D%/ctl/vm_export_disk.c %D%/ctl/vm_export_memory_gnutls.c \
 	%D%/ctl/transfer.h %D%/ctl/transfer_line.c %D%/ctl/transfer_receive.c %D%/ctl/transfer_send.c \
 	%D%/ctl/ovf.h %D%/ctl/ovf.c %D%/ctl/convert.c %D%/ctl/vm_export.c %D%/ctl/vm_seed.c
+clusterd_ctl_clusterctl_SOURCES += %D%/ctl/choices.c %D%/ctl/choices.h
 clusterd_ctl_clusterctl_CFLAGS = $(AM_CFLAGS) $(QB_CFLAGS) $(JANSSON_CFLAGS)
 clusterd_ctl_clusterctl_LDADD = libversion.a libctl_import.a libclusterctl.a libclusterd_io.a libclusterd_core.a libstamps_io.a libstamps.a $(COMMON_LIBS) $(QB_LIBS) $(SECCOMP_LIBS)

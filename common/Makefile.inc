@@ -29,6 +29,8 @@ libcommon_a_SOURCES += %D%/cl_refill.h
 libcommon_a_SOURCES += %D%/cl_boot.c %D%/cl_boot.h
 libcommon_io_a_SOURCES += %D%/cl_boot_json.c %D%/cl_log_cut.c %D%/cl_log_cut.h
 
+libcommon_io_a_SOURCES += %D%/cl_accounts.h
+
 # An archive of its own, so that a new commit compiles one object and links no test again.
 noinst_LIBRARIES += libversion.a
 libversion_a_SOURCES = %D%/cl_version.h

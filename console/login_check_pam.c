@@ -23,11 +23,11 @@
 
 #include <security/pam_appl.h>
 
+#include "common/cl_accounts.h"
 #include "common/cl_types.h"
 
 #define SERVICE	   "holdfast"
 #define DELAY_US   2000000u
-#define ADMINS	   "holdfast-admin"
 
 struct asked {
 	char text[2048];
@@ -80,7 +80,7 @@ static bool is_local_admin(const char *user)
 
 	while (users && (pw = fgetpwent(users)) && strcmp(pw->pw_name, user) != 0)
 		;
-	while (pw && groups && (g = fgetgrent(groups)) && strcmp(g->gr_name, ADMINS) != 0)
+	while (pw && groups && (g = fgetgrent(groups)) && strcmp(g->gr_name, CL_ADMIN_GROUP) != 0)
 		;
 	for (unsigned i = 0; g && g->gr_mem[i]; i++)
 		admin |= strcmp(g->gr_mem[i], user) == 0;
@@ -106,17 +106,7 @@ static void lookups_configure(const char *user)
 /* Debian's common-auth ends in pam_deny, so a directory that is down looks like a wrong password. */
 static bool has_directory(void)
 {
-	FILE *file = fopen("/etc/nsswitch.conf", "re");
-	bool found = false;
-	char line[512];
-
-	while (file && fgets(line, sizeof(line), file)) {
-		line[strcspn(line, "#")] = '\0';
-		found |= strncmp(line, "passwd:", strlen("passwd:")) == 0 && (strstr(line, "sss") || strstr(line, "ldap") || strstr(line, "winbind"));
-	}
-	if (file)
-		fclose(file);
-	return found;
+	return cl_nss_directories("/etc/nsswitch.conf") > 0;
 }
 
 static gid_t gids[NGROUPS_MAX];
@@ -163,7 +153,7 @@ static int role_say(const char *user, char **groups, uint64_t stamp)
 		puts("the account's groups could not be read");
 		return 2;
 	}
-	printf("%s\n%s\n", member(ADMINS) ? "admin" : member("holdfast-operator") ? "operator" : member("holdfast-view") ? "view" : "none", name);
+	printf("%s\n%s\n", member(CL_ADMIN_GROUP) ? "admin" : member("holdfast-operator") ? "operator" : member("holdfast-view") ? "view" : "none", name);
 	for (; *groups; groups++)
 		putchar(member(*groups) ? '1' : '0');
 	return printf("\n%llx\n", (unsigned long long)stamp) < 0 ? 2 : 0;

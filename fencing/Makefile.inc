@@ -11,10 +11,10 @@ libfence_agent_a_SOURCES = \
 	%D%/agent/agent.h %D%/agent/answer.c %D%/agent/off.c \
 	%D%/agent/metadata.h %D%/agent/metadata_xml.c %D%/agent/check.c \
 	%D%/agent/metadata_stonithd.c %D%/agent/run_crmservice.c \
-	%D%/agent/supervise.c %D%/agent/supervise.h
+	%D%/agent/summary.h %D%/agent/summary_zlib.c %D%/agent/supervise.c %D%/agent/supervise.h
 libfence_agent_a_CFLAGS = $(AM_CFLAGS) $(PACEMAKER_CFLAGS)
 
 pkglibexec_PROGRAMS += fencing/agent/fence-agent
 fencing_agent_fence_agent_SOURCES = %D%/agent/main.c
 fencing_agent_fence_agent_CFLAGS = $(AM_CFLAGS) $(JANSSON_CFLAGS)
-fencing_agent_fence_agent_LDADD = libfence_agent.a libcommon_io.a libcommon.a $(PACEMAKER_LIBS) $(JANSSON_LIBS)
+fencing_agent_fence_agent_LDADD = libfence_agent.a libfencing.a libcommon_io.a libcommon.a $(PACEMAKER_LIBS) $(JANSSON_LIBS) $(ZLIB_LIBS)

@@ -17,6 +17,7 @@
 #include "clusterd/ctl/access.h"
 #include "clusterd/ctl/import/batch/batch.h"
 #include "clusterd/ctl/bulk/bulk.h"
+#include "clusterd/ctl/choices.h"
 #include "clusterd/ctl/ctl.h"
 #include "clusterd/ctl/drill/commands.h"
 #include "clusterd/ctl/help/help.h"
@@ -195,7 +196,7 @@ static void options_make(struct option *out, const struct ctl_command *cmd)
 	const bool policy = cmd && takes_policy(cmd);
 	unsigned n = 0;
 
-	if (cmd && (cmd->run == ctl_protect || cmd->run == ctl_backup_file))
+	if (cmd && (cmd->run == ctl_protect || cmd->run == ctl_backup_file || cmd->run == ctl_schedule_preview))
 		n = ctl_protect_options(cmd, NETDEF_FIRST, out);
 	for (const struct core_field *f = core_fields(CORE_SCOPE_NETDEF); f->tag && cmd; f++)
 		if (cmd->run == (f->bit & CORE_STORAGE_KINDS ? ctl_storage_change : ctl_network_change))

@@ -5,5 +5,7 @@ libclusterd_io_a_SOURCES += \
 	%D%/files.h \
 	%D%/location.c \
 	%D%/location.h \
+	%D%/search.c \
+	%D%/search.h \
 	%D%/upload.c
 EXTRA_DIST += %D%/README.md

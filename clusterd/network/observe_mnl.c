@@ -116,6 +116,16 @@ static void bridge_facts_add(json_t *link, const struct nlattr *data)
 						 : 0));
 }
 
+static void mac_add(json_t *link, const struct nlattr *address)
+{
+	char mac[CL_MAC_TEXT_MAX];
+
+	if (!address || mnl_attr_get_payload_len(address) != ETH_ALEN)
+		return;
+	cl_mac_format(mnl_attr_get_payload(address), mac);
+	json_object_set_new(link, "mac", json_string(mac));
+}
+
 static int link_take(const struct nlmsghdr *h, void *links)
 {
 	const struct ifinfomsg *m = mnl_nlmsg_get_payload(h);
@@ -144,6 +154,7 @@ static int link_take(const struct nlmsghdr *h, void *links)
 			  "id", strcmp(kind, "vlan") ? 0 : number(nested(data, IFLA_VLAN_ID)),
 			  "member", member_state(info), "counters", stats[0], stats[1], stats[2],
 			  stats[3]));
+	mac_add(by_index(links, m->ifi_index), attr(h, sizeof(*m), IFLA_ADDRESS));
 	if (!strcmp(kind, "bridge"))
 		bridge_facts_add(by_index(links, m->ifi_index), data);
 	if (!strcmp(kind, "vlan") &&

@@ -21,10 +21,16 @@ libclusterd_io_a_SOURCES += clusterd/system/shared_secrets.c clusterd/system/sha
 libclusterd_io_a_SOURCES += clusterd/requests/protect/target_define.c
 clusterd_ctl_clusterctl_SOURCES += clusterd/ctl/protect/target.c
 libclusterd_io_a_SOURCES += %D%/routine_times.c
+libclusterd_io_a_SOURCES += %D%/preview.c %D%/preview.h clusterd/system/retention.c \
+	clusterd/system/retention.h clusterd/requests/protect/schedule_preview.c
 
 test_programs += protect_calendar_test
 protect_calendar_test_SOURCES = tests/unit/clusterd/protect_calendar_test.c
 protect_calendar_test_LDADD = $(PROTECT_LIBS)
+
+test_programs += protect_preview_test
+protect_preview_test_SOURCES = tests/unit/clusterd/preview_test.c
+protect_preview_test_LDADD = $(CLUSTERD_LIBS) $(CUNIT_LIBS)
 
 test_programs += protect_sheet_test
 protect_sheet_test_SOURCES = tests/unit/clusterd/protect_sheet_test.c

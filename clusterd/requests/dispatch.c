@@ -19,6 +19,7 @@
 #include "clusterd/config/settings_json.h"
 #include "clusterd/files/files.h"
 #include "clusterd/requests/access/access_requests.h"
+#include "clusterd/requests/each_node.h"
 #include "clusterd/requests/protect/nbd_export.h"
 #include "clusterd/requests/protect/backup_files.h"
 #include "clusterd/requests/protect/protect.h"

@@ -127,9 +127,6 @@ void cd_request_vm_usage(struct cd *cd, struct cd_ipc_call *call, const json_t *
 /* ---- request_balance.c ---- */
 void cd_request_balance(struct cd *cd, struct cd_ipc_call *call, const json_t *request);
 
-/* ---- request_locks.c ---- */
-void cd_request_volume_locks(struct cd *cd, struct cd_ipc_call *call, const json_t *request);
-
 /* ---- request_volume_state.c ---- */
 void cd_request_volume_state(struct cd *cd, struct cd_ipc_call *call, const json_t *request);
 void cd_request_volume_add(struct cd *cd, struct cd_ipc_call *call, const json_t *request);

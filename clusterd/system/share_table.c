@@ -10,8 +10,7 @@
 
 #include "clusterd/core/network/storage.h"
 
-#define PREFIX	    CORE_SHARES_DIRECTORY "/"
-#define PLACEHOLDER "holdfast-share"
+#define PREFIX CORE_SHARES_DIRECTORY "/"
 
 static const char *name_in(const char *path)
 {
@@ -29,7 +28,7 @@ json_t *cd_share_table_read(void)
 		return NULL;
 	while (getmntent_r(table, &m, line, sizeof(line))) { /* the lower mount comes first */
 		const char *name = name_in(m.mnt_dir);
-		const bool placeholder = !strcmp(m.mnt_fsname, PLACEHOLDER);
+		const bool placeholder = !strcmp(m.mnt_fsname, CD_SHARE_PLACEHOLDER);
 
 		if (cl_name_valid(name) && (placeholder || json_object_get(shares, name)))
 			json_object_set_new(shares, name, json_boolean(!placeholder));

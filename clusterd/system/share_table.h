@@ -6,6 +6,8 @@
 #include <jansson.h>
 #include <stdbool.h>
 
+/* The source of the mount that stands in for an absent share. */
+#define CD_SHARE_PLACEHOLDER "holdfast-share"
 #define CD_SHARE_ABSENT                                                                            \
 	"is on a share that is not mounted on this node; see `clusterctl share list`"
 

@@ -17,7 +17,9 @@
 #include "clusterd/system/field.h"
 #include "clusterd/system/node_file.h"
 #include "clusterd/system/power.h"
+#include "clusterd/validate/directory.h"
 #include "clusterd/validate/facts.h"
+#include "clusterd/validate/node_inventory.h"
 #include "clusterd/validate/operator_run.h"
 #include "clusterd/validate/scratch.h"
 #include "clusterd/validate/support_report.h"
@@ -32,7 +34,7 @@
 #include "common/cl_cleanup.h"
 
 struct cd_question {
-	enum { ASKS_FACTS, ASKS_LUNS, ASKS_ENTER, ASKS_LEAVE, ASKS_SECRET, ASKS_ADDRESSES, ASKS_USAGE, ASKS_RUN, ASKS_AGENT, ASKS_MOVES, ASKS_AUDIT, ASKS_LOCKS, ASKS_KEYS, ASKS_NETWORK, ASKS_FIRMWARE, ASKS_NMI, ASKS_TOLERANCE, ASKS_SESSIONS, ASKS_SESSION_END, ASKS_STORAGE, ASKS_RESCAN, ASKS_REPORT, ASKS_DRILL, ASKS_DISKS, ASKS_INVENTORY, ASKS } what;
+	enum { ASKS_FACTS, ASKS_LUNS, ASKS_ENTER, ASKS_LEAVE, ASKS_SECRET, ASKS_ADDRESSES, ASKS_USAGE, ASKS_RUN, ASKS_AGENT, ASKS_MOVES, ASKS_AUDIT, ASKS_LOCKS, ASKS_NODE_INVENTORY, ASKS_DIRECTORY, ASKS_KEYS, ASKS_NETWORK, ASKS_FIRMWARE, ASKS_NMI, ASKS_TOLERANCE, ASKS_SESSIONS, ASKS_SESSION_END, ASKS_STORAGE, ASKS_RESCAN, ASKS_REPORT, ASKS_DRILL, ASKS_DISKS, ASKS_INVENTORY, ASKS } what;
 	struct cd_facts facts;
 	struct cd_usage *usage;
 	struct cd_moves *moves;
@@ -78,7 +80,7 @@ static bool is_empty(const struct cd *cd)
 struct cd_question *cd_question_new(const struct cd *cd, const json_t *request)
 {
 	static const char *const names[ASKS] = { "facts", "luns", "scratch-enter", "scratch-leave",
-						 "fence-secret", "addresses", "usage", "run", "vm-agent", "moves", "audit", "locks", "vm-keys", "network", "firmware", "vm-nmi", "vm-tolerance", "sessions", "session-end",
+						 "fence-secret", "addresses", "usage", "run", "vm-agent", "moves", "audit", "locks", "node-inventory", "directory", "vm-keys", "network", "firmware", "vm-nmi", "vm-tolerance", "sessions", "session-end",
 						 "storage", "lun-rescan", "support-report", "drill", "drill-check", "inventory" };
 	struct cd_question *q;
 	unsigned what = 0;
@@ -161,6 +163,10 @@ json_t *cd_question_answer(const struct cd_question *q)
 		return cd_drill_disks_check(q->list);
 	if (q->what == ASKS_LOCKS)
 		return cd_csvd_locks(q->node);
+	if (q->what == ASKS_NODE_INVENTORY)
+		return cd_node_inventory_describe(q->node);
+	if (q->what == ASKS_DIRECTORY)
+		return cd_directory_describe(q->node);
 	if (q->what == ASKS_RUN)
 		return cd_operator_run(q->id, q->command, q->may_run);
 	if (q->what == ASKS_AGENT)

@@ -18,6 +18,23 @@ static bool is_ours(const char *name)
 	       strcmp(name, "nodename") == 0;
 }
 
+bool metadata_is_settable(const struct metadata_parameter *parameter)
+{
+	const struct fencing_parameter sample = { parameter->name, "1" };
+	char error[FENCING_LINE_MAX];
+
+	return !is_ours(parameter->name) && fencing_parameter_valid(&sample, error) == 0;
+}
+
+bool metadata_is_deprecated(const struct metadata *metadata,
+			    const struct metadata_parameter *parameter)
+{
+	for (unsigned i = 0; i < metadata->n; i++)
+		if (strcmp(metadata->parameters[i].obsoletes, parameter->name) == 0)
+			return true;
+	return false;
+}
+
 static bool among(const char *values, const char *value)
 {
 	size_t len = strcspn(value, "|");

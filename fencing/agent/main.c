@@ -22,6 +22,7 @@
 
 #include "common/cl_file.h"
 #include "fencing/agent/metadata.h"
+#include "fencing/agent/summary.h"
 
 #define LOCAL_MS 20000u /* for an agent to describe itself */
 
@@ -149,16 +150,35 @@ static int ask(const char *verb)
 
 static int list_tell(void)
 {
-	char *names = metadata_agents(), *rest = names;
-	json_t *list = json_array();
+	char *names = metadata_agents(), *rest = names, about[METADATA_TEXT_MAX];
+	json_t *list, *descriptions;
 
 	if (!names)
 		return error_tell(1, "libstonithd does not list the agents");
-	for (char *name = strsep(&rest, "\n"); name; name = strsep(&rest, "\n"))
-		if (cl_name_valid(name))
-			json_array_append_new(list, json_string(name));
+	list = json_array();
+	descriptions = json_object();
+	for (char *name = strsep(&rest, "\n"); name; name = strsep(&rest, "\n")) {
+		if (!cl_name_valid(name))
+			continue;
+		json_array_append_new(list, json_string(name));
+		if (agent_summary_read(name, about))
+			json_object_set_new(descriptions, name, json_string(about));
+	}
 	free(names);
-	return answer_tell(json_pack("{s:o}", "agents", list), 0);
+	return answer_tell(json_pack("{s:o, s:o}", "agents", list, "descriptions", descriptions), 0);
+}
+
+static json_t *parameter_json(const struct metadata *m, const struct metadata_parameter *p)
+{
+	json_t *choices = json_array();
+
+	for (const char *at = p->values; (at = strchr(at, '|')) && at[1]; at++)
+		json_array_append_new(choices, json_stringn(at + 1, strcspn(at + 1, "|")));
+	return json_pack("{s:s, s:s, s:b, s:s, s:s, s:s, s:o, s:b, s:b, s:b}", "name", p->name,
+			 "type", metadata_type_name(p->type), "required", p->required, "default",
+			 p->initial, "values", p->values, "about", p->about, "choices", choices,
+			 "secret", fencing_name_is_secret(p->name), "settable", metadata_is_settable(p),
+			 "deprecated", metadata_is_deprecated(m, p));
 }
 
 static int metadata_tell(const char *agent)
@@ -175,15 +195,8 @@ static int metadata_tell(const char *agent)
 	if (metadata_read(agent, LOCAL_MS, &m, error) < 0)
 		return error_tell(1, error);
 	list = json_array();
-	for (unsigned i = 0; i < m.n; i++) {
-		const struct metadata_parameter *p = &m.parameters[i];
-
-		json_array_append_new(list,
-				      json_pack("{s:s, s:s, s:b, s:s, s:s, s:s}", "name", p->name,
-						"type", metadata_type_name(p->type), "required",
-						p->required, "default", p->initial, "values",
-						p->values, "about", p->about));
-	}
+	for (unsigned i = 0; i < m.n; i++)
+		json_array_append_new(list, parameter_json(&m, &m.parameters[i]));
 	return answer_tell(json_pack("{s:s, s:s, s:b, s:o}", "agent", agent, "about", m.about,
 				     "power", m.has_off && m.has_status && !m.cuts_only,
 				     "parameters", list),

@@ -45,6 +45,12 @@ const char *metadata_type_name(enum metadata_type type);
 int metadata_check(const struct metadata *metadata, const struct agent *agent, bool plug,
 		   char error[FENCING_LINE_MAX]);
 
+/* Whether a fence device may have the parameter: Holdfast neither sets nor refuses it. */
+bool metadata_is_settable(const struct metadata_parameter *parameter);
+/* Whether a parameter with a newer name replaces this one. */
+bool metadata_is_deprecated(const struct metadata *metadata,
+			    const struct metadata_parameter *parameter);
+
 /* By libstonithd, in a process of its own.  0, -ENOENT: no such agent, or -errno; each with one
  * line in error. */
 int metadata_read(const char *agent, unsigned timeout_ms, struct metadata *ret,

@@ -4,6 +4,7 @@
  * point is backed by it, the successor is committed into its file, which then takes the successor's
  * name. Each kept point reads the same at every moment, and each step can be repeated.
  */
+#include "clusterd/system/retention.h"
 #include "common/cl_file.h"
 #include "protect/backup/backup.h"
 
@@ -15,36 +16,18 @@ static bool is_surplus(const json_t *point)
 /* Unmarks what the rules keep if only the good points count, or if the damaged ones count too. */
 static void rules_apply(const json_t *points, const json_t *settings, bool damaged_count)
 {
-	struct {
-		const char *key;
-		uint64_t kept;
-		int64_t period; /* a manifest's time can be millions of years ahead */
-	} rules[] = { { .key = "keep_daily" },
-		      { .key = "keep_weekly" },
-		      { .key = "keep_monthly" } };
-	uint64_t newer = 0;
+	struct cd_retention rules = {
+		.keep = { pr_number(settings, "keep_last"), pr_number(settings, "keep_daily"),
+			  pr_number(settings, "keep_weekly"), pr_number(settings, "keep_monthly") }
+	};
 
 	for (size_t i = json_array_size(points); i--;) {
 		json_t *point = json_array_get(points, i);
 		const time_t at = (time_t)(pr_number(point, "time_ms") / 1000);
 		const bool counts = damaged_count ? pr_is(point, "state", "complete")
 						  : pr_backup_is_good(point);
-		bool keep = newer < MAX(pr_number(settings, "keep_last"), 1);
-		struct tm local = { 0 };
 
-		localtime_r(&at, &local);
-		newer += counts;
-		for (size_t n = 0; n < CL_ARRAY_LEN(rules) && counts; n++) {
-			const int64_t year = local.tm_year;
-			const int64_t period = n == 0	? year * 366 + local.tm_yday
-					       : n == 1 ? ((at + local.tm_gmtoff) / 86400 + 3) / 7
-							: year * 12 + local.tm_mon;
-
-			keep |= period != rules[n].period &&
-				rules[n].kept++ < pr_number(settings, rules[n].key);
-			rules[n].period = period;
-		}
-		if (keep)
+		if (cd_retention_next(&rules, at, counts) != CD_KEEP_NONE)
 			json_object_del(point, "surplus");
 	}
 }

@@ -152,7 +152,8 @@ def walk(viewer):
             for plan in ({}, {"plan": True}):
                 response, reply = viewer.send(verb, {**request, **plan})
                 count += 1
-                if plan and "plan" in members:
+                # The console does not pass on a verb that is only for root.
+                if plan and "plan" in members and "unknown verb" not in reply.get("error", ""):
                     if response.status == 403:
                         raise Violation(f"a viewer's plan was refused: {verb} {request}: {reply}")
                     planned.add(verb)
@@ -234,6 +235,8 @@ def story(world):
     access_api.uploads(world, admin, access_api.tokens(world, admin), operator)
     access_api.browsing(world, admin)
     access_api.editing(world, admin)
+    access_api.finding(world, admin)
+    access_api.choices(world, admin)
     access_api.identities(admin)
     access_api.two_nodes(world, admin)
     access_schema.check(f"{world.build}/console/openapi.json", EXCHANGES)

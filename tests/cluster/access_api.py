@@ -7,6 +7,7 @@ import time
 import urllib.parse
 
 import schedule
+from access_requests import AGENT
 from oracle import Violation
 
 PART = 8 << 20
@@ -40,10 +41,11 @@ def tokens(world, admin):
     for bad in ("hf_", "hf_" + "0" * 64, secrets["admin"][:-1], secrets["admin"] + "0"):
         expect(401, bearer(admin, bad), "status")
     expect(200, viewer, "status")
+    expect(200, viewer, "schedule-preview", schedule="22:00")
     expect(403, viewer, "vm-stop", name="v1")
     expect(200, operator, "vm-stop", name="v1", force=True)
     for verb in ("vm-delete", "token-list", "audit", "volume-files", "volume-locks",
-                 "token-revoke"):
+                 "token-revoke", "node-inventory", "directory-show"):
         expect(403, operator, verb)
     expect(403, root, "token-create", name="child")
     listed = expect(200, root, "token-list")["tokens"]
@@ -143,6 +145,74 @@ def browsing(world, admin):
     expect(404, admin, "volume-files", volume="data", path="absent")
     expect(200, admin, "volume-locks")
     print("ok: a volume is listed in pages, with the VM of each disk")
+
+
+def finding(world, admin):
+    top = f"{world.shared}/volumes/data/found"
+
+    def find(endings, *created, path="found"):
+        for name in created:
+            os.makedirs(os.path.dirname(f"{top}/{name}"), exist_ok=True)
+            os.mknod(f"{top}/{name}")
+        reply = expect(200, admin, "volume-files", volume="data", path=path, find=endings)
+        return [f["name"] for f in reply["files"]], reply["truncated"]
+
+    names = ["a.iso/B.ISO", "a/" * 8 + "deep.iso", "z.img"]
+    find(".iso", *names, "iso", "a/x.iso.txt")
+    os.symlink(top, f"{top}/loop")
+    os.symlink("z.img", f"{top}/link.iso")
+    check("only regular files match", find(".iso,.IMG") == (names, False), find(".iso,.IMG"))
+    check("names are relative to the path", find("b.iso", path="")[0] == ["found/a.iso/B.ISO"])
+    flat, cut = find(".x", *(f"{n}.x" for n in range(2001)))
+    check("the count is bounded", len(flat) == 2000 and cut, len(flat))
+    check("the depth is bounded", find(".y", "a/" * 9 + "deep.y") == ([], True))
+    for bad in ({"find": ""}, {"find": ".a,,.b"}, {"find": "a/b"}, {"find": "x" * 256},
+                {"find": ".iso", "after": "a"}):
+        expect(400, admin, "volume-files", volume="data", **bad)
+    expect(404, admin, "volume-files", volume="data", path="absent", find=".iso")
+    print("ok: a search finds files by their endings, within its bounds")
+
+
+def choices(world, admin):
+    n1, n2 = world.nodes
+    for command in ("ip link add choice0 type bridge", "ip link add choice1 type veth",
+                    "ip link set choice1 master choice0 address 02:00:00:00:00:07",
+                    "ip address add 192.0.2.7/24 dev choice0", "ip link add hfv-choice type bridge",
+                    "mount --mkdir -t tmpfs chosen /mnt/choice"):
+        check(command, n2.run(*command.split())[0] == 0)
+    reply = expect(200, admin, "node-inventory")
+    first, second = reply["nodes"]
+    nics = {nic["name"]: nic for nic in second["nics"]}
+    check("each node reports its own", not reply["silent"] and not second["problems"]
+          and "choice0" not in str(first) and not {"lo", "hfv-choice"} & set(nics), reply)
+    check("a bridge", [nics["choice0"][key] for key in ("kind", "state", "addresses", "master")]
+          == ["bridge", "down", ["192.0.2.7/24"], None], nics)
+    check("its port", [nics["choice1"][key] for key in ("mac", "master")]
+          == ["02:00:00:00:00:07", "choice0"], nics)
+    check("a mount", {"directory": "/mnt/choice", "source": "chosen", "type": "tmpfs"}
+          in second["mounts"] and AGENT in second["resource_agents"], second)
+    first, second = expect(200, admin, "directory-show")["nodes"]
+    check("no directory", first["state"] == second["state"] == "none"
+          and "holdfast-admin" in first["groups"] and "alice" in first["administrators"], first)
+
+    kept = n1.ctl("backup-job", "preview", "every 1m", "--keep-last", "1",
+                  "--keep-monthly", "120")[1]["kept"]
+    check("ten years are kept", kept["count"] == 120 and kept["oldest_age_s"] > 3500 * 86400, kept)
+    check("a job's default", expect(200, admin, "schedule-preview", schedule="22:00",
+                                    keep_daily=0)["kept"]["count"] == 7)
+    manual = expect(200, admin, "schedule-preview", schedule="manual", keep_last=3)
+    check("a manual job has no runs", manual["next_ms"] == [] and "kept" not in manual, manual)
+    for bad in ({"schedule": "25:00"}, {"schedule": ""}, {"schedule": "22:00", "keep_last": 0}):
+        errors = (expect(400, admin, "schedule-preview", **bad)["error"],
+                  expect(400, admin, "backup-job-create", name="j", settings=bad)["error"])
+        check("a preview has a job's errors", errors[0] == errors[1], errors)
+    expect(400, admin, "schedule-preview")
+    check("agents have descriptions", "descriptions" in expect(200, admin, "fence-agents"))
+    for command, text in (("node inventory", "192.0.2.7/24"), ("node directory", "alice"),
+                          ("backup-job preview 22:00 --keep-weekly 4", "--keep-weekly")):
+        status, shown = n1.run("clusterctl", *command.split())
+        check(command, status == 0 and text in shown, shown)
+    print("ok: the nodes list what a form offers, and a schedule has its preview")
 
 
 def editing(world, admin):

@@ -19,6 +19,7 @@ POINTED = {
     "agent": [f"fence_{MARK}", MARK, f"ocf:test:{MARK}"],
     "kernel": [SECRET_FILE, f"/shared/{MARK}"],
     "initrd": [SECRET_FILE, f"/shared/{MARK}"],
+    "schedule": ["22:00"],
     "path": ["../../var/lib/holdfast/tls/ca.key"],
     "parameters": [{"note": MARK}, {"trace_ra": "1", "trace_dir": f"/shared/{MARK}"}],
     "others": [{MARK: {"address": "10.99.0.2"}}],

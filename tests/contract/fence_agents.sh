@@ -37,6 +37,19 @@ has fence_ipmilan "$ipmilan" '"power":true'
 has fence_ipmilan "$ipmilan" '{"name":"ipport","type":"integer","required":false,"default":"623"'
 has fence_ipmilan "$ipmilan" '"values":"|onoff|cycle|"'
 has fence_ipmilan "$ipmilan" '"name":"password"'
+has fence_ipmilan "$ipmilan" '"choices":["onoff","cycle"],"secret":false,"settable":true,"deprecated":false'
+# parameter NAME: that object of fence_ipmilan
+parameter() {
+	printf '%s\n' "$ipmilan" | grep -o "{\"name\":\"$1\"[^}]*}"
+}
+has password "$(parameter password)" '"secret":true,"settable":true,"deprecated":false'
+has passwd "$(parameter passwd)" '"secret":true,"settable":true,"deprecated":true'
+has password_script "$(parameter password_script)" '"secret":false'
+has action "$(parameter action)" '"settable":false'
+has verbose "$(parameter verbose)" '"settable":false'
+if [ -e /usr/share/man/man8/fence_ipmilan.8.gz ]; then
+	has list "$("$program" list)" '"fence_ipmilan":"Fence agent for IPMI"'
+fi
 has fence_scsi "$("$program" metadata fence_scsi)" '"power":false'
 has fence_scsi "$(ask check fence_scsi '"devices":"/dev/null"')" 'leaves the node running'
 has fence_ipmilan "$(ask check fence_ipmilan '"ip":"10.0.0.7","ipport":"x"')" "'ipport' is 'x'; allowed: a whole number"

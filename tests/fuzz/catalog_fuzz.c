@@ -10,7 +10,7 @@
  * fuzz-sources: protect/jobs/configuration_store.c protect/jobs/excluded.c protect/worker/process.c
  * fuzz-sources: protect/engine/base.c protect/engine/hash_xxhash.c protect/repository/id.c
  * fuzz-sources: protect/repository/snapshot.c protect/backup/export_nbd.c common/cl_types.c
- * fuzz-sources: common/cl_file.c common/cl_spawn.c
+ * fuzz-sources: common/cl_file.c common/cl_spawn.c clusterd/system/retention.c
  * fuzz-flags: -ljansson -lxxhash -Wl,--unresolved-symbols=ignore-all,-z,lazy
  */
 #include <assert.h>

@@ -10,6 +10,7 @@
  * fuzz-sources: clusterd/requests/outside.c clusterd/requests/seal_gnutls.c clusterd/worker/outside.c
  * fuzz-sources: clusterd/corosync/authkey_gnutls.c clusterd/requests/failover_view.c clusterd/system/watchdog.c scsi3pr/mode.c
  * fuzz-sources: clusterd/requests/vm_condition.c clusterd/vms/primary_figures.c common/cl_file.c
+ * fuzz-sources: clusterd/protect/preview.c clusterd/system/retention.c
  * fuzz-sources: clusterd/protect/calendar.c clusterd/protect/proposals.c clusterd/protect/routines.c clusterd/protect/daily_report.c clusterd/protect/restore_tests.c
  * fuzz-sources: clusterd/protect/routine_times.c clusterd/protect/upkeep_schedule.c clusterd/protect/sheet.c clusterd/system/secret_pieces.c clusterd/worker/guest_files.c
  * fuzz-sources: clusterd/requests/access clusterd/access/rights.c clusterd/access/sessions.c clusterd/access/totp_gnutls.c clusterd/access/certificate_gnutls.c
@@ -34,6 +35,7 @@
 #include "clusterd/balance/usages.h"
 #include "clusterd/daemon.h"
 #include "clusterd/drill/drill.h"
+#include "clusterd/requests/each_node.h"
 #include "clusterd/requests/merge_space.h"
 #include "clusterd/requests/request.h"
 #include "clusterd/requests/scratch.h"
@@ -249,6 +251,8 @@ ANSWERED(cd_request_volume_mkdir)
 ANSWERED(cd_request_volume_file_delete)
 ANSWERED(cd_request_volume_files)
 ANSWERED(cd_request_volume_locks)
+ANSWERED(cd_request_node_inventory)
+ANSWERED(cd_request_directory_show)
 ANSWERED(cd_request_volume_upload)
 
 bool cd_imports_survey(struct cd *d, struct cd_ipc_call *call, cd_imports_answer answer, void *arg)

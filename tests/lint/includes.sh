@@ -43,7 +43,7 @@ third_party() {
 	xfs/*) ret='csv/*_xfs.c' ;;
 	fuse_lowlevel.h | fuse3/*) ret='csv/*_fuse.c csv/*_fuse.h csv/*_fuse_*.c' ;;
 	archive.h | archive_entry.h) ret='clusterd/import/*_archive.c' ;;
-	zlib.h) ret='images/*_zlib.c' ;;
+	zlib.h) ret='images/*_zlib.c fencing/agent/*_zlib.c' ;;
 	liburing.h) ret='*_uring.c' ;;
 	seccomp.h) ret='vmm/*_seccomp.c images/tool/*_seccomp.c clusterd/worker/*_seccomp.c' ;;
 	blkid/* | blkid.h) ret='csv/*_blkid.c' ;;

@@ -12,7 +12,7 @@ from native import backend, layered
 
 PACKAGES = """adcli ansible-core ansible-lint certbot libnss-sss libpam-sss libwebsockets17
     nut-client nut-server ldap-utils oathtool pamtester pebble samba-ad-dc samba-ad-provision slapd
-    sssd-ad sssd-ldap""".split()
+    dbus sssd-ad sssd-dbus sssd-ldap sssd-tools""".split()
 CHECKS = (logins.tags, logins.second_factor, logins.browser, certificates.own_ca,
           certificates.acme, directory.active_directory, directory.ldap, playbooks.ansible,
           sessions.sessions, durations.durations, restores.vm_tags, ups.power_failure,

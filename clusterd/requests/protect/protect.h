@@ -62,6 +62,9 @@ void cd_protect_question_ask(struct cd *cd, struct cd_ipc_call *call,
 void cd_request_target_define(struct cd *cd, struct cd_ipc_call *call, const json_t *request);
 void cd_request_target_sheet(struct cd *cd, struct cd_ipc_call *call, const json_t *request);
 
+/* schedule_preview.c */
+void cd_request_schedule_preview(struct cd *cd, struct cd_ipc_call *call, const json_t *request);
+
 /* upkeep_verbs.c */
 void cd_request_backup_verify(struct cd *cd, struct cd_ipc_call *call, const json_t *request);
 void cd_request_backup_copy(struct cd *cd, struct cd_ipc_call *call, const json_t *request);

@@ -61,12 +61,22 @@ def operators_login(c):
     return bob, eve
 
 
+def directory_is(c, state, text, node="n1"):
+    """Asks n3, so that the answer crosses the network."""
+    def shown():
+        reply = c.do("n3", "node directory")
+        return next(x for x in reply["nodes"] if x["node"] == node)
+    return c.until(shown, lambda x: x["state"] == state and text in x["text"])
+
+
 def outage(c, nodes):
     """The worst one: SSSD accepts connections and never answers."""
     c.shell("n1", f"kill -STOP {SSSD}")
     assert Client(c).login("alice").session["role"] == "admin"
+    assert "alice" in directory_is(c, "unknown", "SSSD d")["administrators"]
     for node in nodes:
         c.shell(node, f"kill -KILL {SSSD} && rm /run/sssd.pid /var/lib/sss/db/* /var/lib/sss/mc/*")
+        directory_is(c, "offline", "SSSD is not running", node)
 
 
 def active_directory(c):
@@ -80,6 +90,7 @@ def active_directory(c):
         c.until(lambda node=node: c.shell(node, "getent passwd ada@example.com || true"))
     c.guide("login.md", "Give a group a role")
 
+    directory_is(c, "online", "SSSD")
     ada = Client(c).login("ada@example.com", SECRET)
     key = ada.expect(200, "totp-enroll")["key"]
     ada.expect(200, "totp-confirm", code=code(c, key))
@@ -113,6 +124,9 @@ def ldap(c):
     c.until(lambda: ":7000:" in c.shell("n1", "getent passwd bob@example.com || true"))
     c.guide("login.md", "Give a group a role")
 
+    shown = directory_is(c, "online", "SSSD")
+    assert shown["domains"] == [{"name": "example.com", "online": True}], shown
+    directory_is(c, "none", "local accounts", "n3")
     bob, eve = operators_login(c)
     # The guide's warning: only its PAM line keeps LDAP users out.
     c.shell("n1", "sed -i '$d' /etc/pam.d/sshd && pamtester sshd bob@example.com acct_mgmt")
@@ -125,6 +139,7 @@ def ldap(c):
     Client(c).login("kim@example.com", SECRET)
     c.shell("n3", "kill $(cat /run/slapd.pid)")
     c.until(lambda: not c.shell("n3", "ss -Hlnt sport :636"))
+    directory_is(c, "offline", "cannot reach a server of the domain example.com")
     Client(c).expect(403, "login", "the directory cannot be reached", user="max@example.com",
                      password=SECRET)
     Client(c).login("kim@example.com", SECRET)

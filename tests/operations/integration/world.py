@@ -25,6 +25,7 @@ exec >> /shared/logs/$(hostname).log 2>&1 < /dev/null
 case "$*" in
 'restart sssd')
     mkdir -p "/shared/logs/$(hostname)" && mount --bind "/shared/logs/$(hostname)" /var/log/sssd
+    [ -e /run/dbus/pid ] || { mkdir -p /run/dbus && dbus-uuidgen --ensure && dbus-daemon --system; }
     sssd -D -d 6 --logger=files ;;
 'restart nut-monitor') mkdir -p /run/nut && upsmon ;;
 start*) $(sed -n 's/^ExecStart=//p' "/shared/units/$2.service") ;;

@@ -6,4 +6,4 @@ fencing_device_test_LDADD = $(FENCING_LIBS) libcommon.a $(JANSSON_LIBS) $(CUNIT_
 fencing_agents_test_SOURCES = %D%/agents_test.c
 fencing_agents_test_LDADD = $(FENCING_LIBS) libcommon.a $(JANSSON_LIBS) $(CUNIT_LIBS)
 fencing_metadata_test_SOURCES = %D%/metadata_test.c
-fencing_metadata_test_LDADD = libfence_agent.a libcommon.a $(PACEMAKER_LIBS) $(CUNIT_LIBS)
+fencing_metadata_test_LDADD = libfence_agent.a libfencing.a libcommon.a $(PACEMAKER_LIBS) $(CUNIT_LIBS)

@@ -271,7 +271,7 @@ static void case_metadata(void)
 
 	file_put(SBIN "/metadata", 0644, "", METADATA);
 	CU_ASSERT_EQUAL(fencing_describe(&way, NULL, &json, error), 0);
-	CU_ASSERT_STRING_EQUAL(json, "{\"agents\":[\"fence_test\"]}");
+	CU_ASSERT_STRING_EQUAL(json, "{\"agents\":[\"fence_test\"],\"descriptions\":{}}");
 	free(json);
 	CU_ASSERT_EQUAL_FATAL(fencing_describe(&way, "fence_test", &json, error), 0);
 	CU_ASSERT_PTR_NOT_NULL(strstr(json, "\"values\":\"|soft|hard|\""));
