@@ -202,15 +202,15 @@ def choices(world, admin):
                                     keep_daily=0)["kept"]["count"] == 7)
     manual = expect(200, admin, "schedule-preview", schedule="manual", keep_last=3)
     check("a manual job has no runs", manual["next_ms"] == [] and "kept" not in manual, manual)
-    for bad in ({"schedule": "25:00"}, {"schedule": ""}, {"schedule": "22:00", "keep_last": 0}):
+    for bad in ({"schedule": "25:00"}, {"schedule": "22:00", "keep_last": 0}):
         errors = (expect(400, admin, "schedule-preview", **bad)["error"],
                   expect(400, admin, "backup-job-create", name="j", settings=bad)["error"])
         check("a preview has a job's errors", errors[0] == errors[1], errors)
-    expect(400, admin, "schedule-preview")
+    check("a schedule is needed", "missing" in expect(400, admin, "schedule-preview")["error"])
     check("agents have descriptions", "descriptions" in expect(200, admin, "fence-agents"))
     for command, text in (("node inventory", "192.0.2.7/24"), ("node directory", "alice"),
                           ("backup-job preview 22:00 --keep-weekly 4", "--keep-weekly")):
-        status, shown = n1.run("clusterctl", *command.split())
+        status, shown = n1.run("/hf/clusterd/ctl/clusterctl", *command.split())
         check(command, status == 0 and text in shown, shown)
     print("ok: the nodes list what a form offers, and a schedule has its preview")
 

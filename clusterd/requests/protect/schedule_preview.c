@@ -46,7 +46,8 @@ void cd_request_schedule_preview(struct cd *cd, struct cd_ipc_call *call, const 
 					    "keep_monthly" };
 	json_auto_t *settings = json_pack("{s:s}", "schedule", cd_field_text(request, "schedule"));
 	struct preview *p = calloc(1, sizeof(*p));
-	char error[512];
+	char error[512] = "schedule is missing; expected 22:00, mon-fri 12:00,22:00, every 4h or "
+			  "manual";
 
 	if (!p)
 		abort();
@@ -54,7 +55,8 @@ void cd_request_schedule_preview(struct cd *cd, struct cd_ipc_call *call, const 
 		if (json_object_set(settings, keys[i], json_object_get(request, keys[i])) == 0)
 			p->has_rules = true;
 	core_protect_init(&p->def, CORE_PROTECT_JOB, "", "");
-	if (cd_protect_read(settings, false, &p->def, error, sizeof(error)) < 0) {
+	if (cd_protect_read(settings, false, &p->def, error, sizeof(error)) < 0 ||
+	    !p->def.place[0]) {
 		cd_ipc_reply_error(call, EINVAL, "%s", error);
 		free(p);
 		return;
