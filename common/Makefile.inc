@@ -23,6 +23,7 @@ libcommon_io_a_SOURCES = \
 libcommon_io_a_SOURCES += %D%/uefi/authorities.c %D%/uefi/authorities.h %D%/uefi/certificates.c %D%/uefi/code.h %D%/uefi/code_lzma.c \
 	%D%/uefi/digest.h %D%/uefi/digest_nettle.c %D%/uefi/nvram.h
 libcommon_io_a_SOURCES += %D%/cl_reason.c %D%/cl_reason.h
+libcommon_io_a_SOURCES += %D%/cl_delta.c %D%/cl_delta.h
 libcommon_io_a_CFLAGS = $(AM_CFLAGS) $(JANSSON_CFLAGS) $(GNUTLS_CFLAGS)
 COMMON_LIBS = libcommon_io.a libcommon.a $(JANSSON_LIBS) $(GNUTLS_LIBS) $(LZMA_LIBS) $(NETTLE_LIBS)
 libcommon_a_SOURCES += %D%/cl_refill.h

@@ -7,7 +7,7 @@ noinst_PROGRAMS += console/openapi
 
 libconsole_a_SOURCES = %D%/address.c %D%/address.h %D%/ask.c %D%/ask.h %D%/edge.c %D%/edge.h %D%/files.c %D%/files.h \
 	%D%/limits.c %D%/limits.h %D%/sessions.c %D%/sessions.h %D%/terminal.c %D%/terminal.h \
-	%D%/verbs.c %D%/verbs.h %D%/watch.c %D%/watch.h
+	%D%/verbs.c %D%/verbs.h %D%/watch.c %D%/watch.h %D%/feed.c %D%/feed.h %D%/import_map.c %D%/import_map.h
 libconsole_a_CFLAGS = $(AM_CFLAGS) $(JANSSON_CFLAGS)
 
 libconsole_lws_a_SOURCES = %D%/download_lws.c %D%/reply_lws.c %D%/request_lws.c %D%/serial_lws.c %D%/server_lws.c %D%/server_lws.h %D%/stream_lws.c \

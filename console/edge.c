@@ -23,6 +23,8 @@ struct con_edge *con_edge_new(void)
 
 	if (!edge)
 		return NULL;
+	/* Ten loads of 200 files into an empty cache, and then one a second. */
+	edge->files = (struct con_limits){ .burst = 2000, .every_ms = 5 };
 	edge->asks = (struct con_limits){ .burst = 200, .every_ms = 50 };
 	edge->logins = (struct con_limits){ .burst = 5, .every_ms = 10000 };
 	edge->all = (struct con_limits){ .burst = 30, .every_ms = 1000 };
@@ -159,6 +161,15 @@ static bool post_good(const struct con_head *head, const char *type, size_t max_
 	return false;
 }
 
+/* The value of the first argument that begins with prefix, "name=". */
+static const char *arg_find(const struct con_head *head, const char *prefix, const char *fallback)
+{
+	for (unsigned i = 0; i < head->n_args; i++)
+		if (strncmp(head->args[i], prefix, strlen(prefix)) == 0)
+			return head->args[i] + strlen(prefix);
+	return fallback;
+}
+
 static void method_wrong(struct con_order *order, const char *path, const char *allowed)
 {
 	con_order_refuse(order, 405, "EINVAL", "%.80s: use %s", path, allowed);
@@ -283,6 +294,21 @@ static void line_head(const struct con_head *head, bool display, struct con_orde
 	}
 }
 
+/* Other arguments are ignored: clients add some to defeat caches. */
+static void stream_head(const struct con_head *head, const struct con_session *session, struct con_order *order)
+{
+	const char *changes = arg_find(head, "changes=", "false");
+
+	order->kind = CON_STREAM;
+	order->changes = strcmp(changes, "true") == 0;
+	if (!order->changes && strcmp(changes, "false") != 0)
+		con_order_refuse(order, 400, "EINVAL", "stream: changes '%.60s': expected true or false", changes);
+	else if (session->limited && !order->changes)
+		con_order_refuse(order, 403, "EACCES", "your role is limited to tags: use " API "stream?changes=true");
+	else if (head->method != CON_GET)
+		method_wrong(order, head->path, "GET");
+}
+
 /* For other people's changes the session's own token is needed, which no other site can read. */
 static bool token_good(const struct con_head *head, const struct con_session *session, struct con_order *order)
 {
@@ -294,18 +320,20 @@ static bool token_good(const struct con_head *head, const struct con_session *se
 
 void con_edge_head(struct con_edge *edge, const struct con_head *head, uint64_t now_ms, struct con_order *ret_order)
 {
+	const bool api = strncmp(head->path, API, strlen(API)) == 0;
 	struct con_session *session;
 	const char *what;
 	bool line;
 
 	memset(ret_order, 0, sizeof(*ret_order));
-	if (!con_limit_take(&edge->asks, head->who, now_ms)) {
+	if (!con_limit_take(api ? &edge->asks : &edge->files, head->who, now_ms)) {
 		con_order_refuse(ret_order, 429, "EAGAIN", "too many requests from %s: wait a moment", head->address);
 		return;
 	}
-	if (strncmp(head->path, API, strlen(API)) != 0 || strcmp(head->path, API "openapi.json") == 0) {
+	if (!api || strcmp(head->path, API "openapi.json") == 0) {
 		ret_order->kind = CON_PAGE;
 		snprintf(ret_order->what, sizeof(ret_order->what), "%s", head->path);
+		snprintf(ret_order->version, sizeof(ret_order->version), "%s", arg_find(head, "v=", ""));
 		if (head->method != CON_GET || head->upgrade)
 			method_wrong(ret_order, head->path, "GET");
 		return;
@@ -334,10 +362,10 @@ void con_edge_head(struct con_edge *edge, const struct con_head *head, uint64_t 
 		}
 		con_session_end(session);
 		ret_order->kind = CON_LOGOUT;
-	} else if (strcmp(what, "stream") == 0 && session->limited) {
-		con_order_refuse(ret_order, 403, "EACCES", "the stream has all VMs, and your role is limited to tags");
-	} else if (strcmp(what, "session") == 0 || strcmp(what, "stream") == 0) {
-		ret_order->kind = what[1] == 'e' ? CON_SESSION : CON_STREAM;
+	} else if (strcmp(what, "stream") == 0) {
+		stream_head(head, session, ret_order);
+	} else if (strcmp(what, "session") == 0) {
+		ret_order->kind = CON_SESSION;
 		if (head->method != CON_GET)
 			method_wrong(ret_order, head->path, "GET");
 	} else {

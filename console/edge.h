@@ -68,11 +68,14 @@ struct con_order {
 	json_t *request; /* for clusterd, or the login's members; con_order_clear() */
 	char what[256];	 /* CON_PAGE: its path; CON_LINE: the VM */
 	bool display;	 /* CON_LINE: not the serial one */
+	char version[24]; /* CON_PAGE: the argument `v` */
+	bool changes;	  /* CON_STREAM: `changes` events after the first `status` */
 };
 
 struct con_edge {
 	struct con_sessions sessions;
-	struct con_limits asks;	  /* any request of an address */
+	struct con_limits files;  /* requests of an address for the pages' files */
+	struct con_limits asks;	  /* its other requests */
 	struct con_limits logins; /* tries to log in, by address */
 	struct con_limits all;	  /* and by everybody together */
 };

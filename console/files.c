@@ -32,6 +32,19 @@ static const char *type_of(const char *name)
 	return NULL;
 }
 
+static void etag_set(struct con_file *file)
+{
+	snprintf(file->etag, sizeof(file->etag), "\"%016llx\"", (unsigned long long)cl_hash64(0, file->data, file->len_bytes));
+}
+
+void con_file_replace(struct con_file *file, char *data, size_t len_bytes)
+{
+	free(file->data);
+	file->data = data;
+	file->len_bytes = len_bytes;
+	etag_set(file);
+}
+
 static int file_read(int folder, const char *name, struct con_file *file)
 {
 	CL_CLEANUP_CLOSE int fd = openat(folder, name, O_RDONLY | O_CLOEXEC);
@@ -49,7 +62,7 @@ static int file_read(int folder, const char *name, struct con_file *file)
 		return -ENOMEM;
 	n = cl_read_up_to(fd, file->data, (size_t)st.st_size, 0);
 	file->len_bytes = n < 0 ? 0 : (size_t)n;
-	snprintf(file->etag, sizeof(file->etag), "\"%016llx\"", (unsigned long long)cl_hash64(0, file->data, file->len_bytes));
+	etag_set(file);
 	return n < 0 ? (int)n : 0;
 }
 
@@ -60,9 +73,7 @@ int con_file_wrap(struct con_file *file)
 
 	if (len < 0)
 		return -ENOMEM;
-	free(file->data);
-	file->data = text;
-	file->len_bytes = (size_t)len;
+	con_file_replace(file, text, (size_t)len);
 	return 0;
 }
 

@@ -7,7 +7,7 @@
 
 #include <stddef.h>
 
-#define CON_FILES_MAX 256u
+#define CON_FILES_MAX 512u
 #define CON_FILE_MAX  (2u * 1000u * 1000u)
 
 struct con_file {
@@ -28,6 +28,8 @@ struct con_files {
  * folder, or nothing in it.
  */
 int con_files_add(struct con_files *files, const char *folder, const char *prefix, char *error, size_t cap_bytes);
+/* Gives the file another content, which is taken over, and the ETag of that content. */
+void con_file_replace(struct con_file *file, char *data, size_t len_bytes);
 /* Makes a CommonJS module one that a browser can import: a function that pages/terminal.js calls.  0 or -ENOMEM. */
 int con_file_wrap(struct con_file *file);
 /* "/" is the start page; NULL: there is no such file. */

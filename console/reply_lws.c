@@ -36,7 +36,7 @@ int con_reply_begin(struct con_http *http, const struct con_reply *reply, const 
 	http->data = own ? own : data;
 	http->left_bytes = len_bytes;
 	if (lws_add_http_header_status(wsi, (unsigned)reply->status, &p, end) || add(wsi, "content-type:", reply->type, &p, end) ||
-	    add(wsi, "cache-control:", reply->etag ? "no-cache" : "no-store", &p, end) ||
+	    add(wsi, "cache-control:", reply->immutable ? "max-age=31536000, immutable" : reply->etag ? "no-cache" : "no-store", &p, end) ||
 	    (reply->etag && add(wsi, "etag:", reply->etag, &p, end)) || (reply->cookie && cookie_add(wsi, reply->cookie, &p, end)) ||
 	    (reply->disposition && add(wsi, "content-disposition:", reply->disposition, &p, end)) ||
 	    (!http->stream && lws_add_http_header_content_length(wsi, len_bytes, &p, end)) ||

@@ -80,6 +80,7 @@ static int page_send(struct con_server *server, struct con_http *http)
 {
 	const char *path = http->order.what;
 	const struct con_file *file;
+	struct con_reply reply;
 	char seen[64];
 
 	file = con_file_find(&server->files, strcmp(path, "/api/v1/openapi.json") == 0 ? "/openapi.json" : path);
@@ -88,11 +89,9 @@ static int page_send(struct con_server *server, struct con_http *http)
 		return con_reply_refusal(http);
 	}
 	(void)header(http->wsi, WSI_TOKEN_HTTP_IF_NONE_MATCH, seen, sizeof(seen));
-	if (strcmp(seen, file->etag) == 0)
-		return con_reply_begin(http, &(struct con_reply){ .status = 304, .type = file->type, .etag = file->etag }, NULL,
-				       NULL, 0);
-	return con_reply_begin(http, &(struct con_reply){ .status = 200, .type = file->type, .etag = file->etag }, file->data,
-			       NULL, file->len_bytes);
+	reply = (struct con_reply){ .status = strcmp(seen, file->etag) == 0 ? 304 : 200, .type = file->type, .etag = file->etag,
+				    .immutable = con_file_has_version(file, http->order.version) };
+	return con_reply_begin(http, &reply, file->data, NULL, reply.status == 200 ? file->len_bytes : 0);
 }
 
 static json_t *session_view(const struct con_session *session)
@@ -326,10 +325,9 @@ static void http_free(struct con_server *server, struct con_http *http)
 		*at = http->next;
 	if (http->stream) {
 		server->streams--;
-		con_watch_lookers(server->watch, -1);
+		con_watch_leave(server->watch, &http->reader);
 	}
-	if (http->news)
-		con_news_put(server->watch, http->news);
+	con_news_put(http->news);
 	con_download_end(&http->download);
 	con_order_clear(&http->order);
 	if (http->part >= 0)

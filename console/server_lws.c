@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * The server: TLS, connections and their limits, and who is called for what; see server_lws.h.  HTTP/1.1 only: one protocol
- * less to be attacked, and a page needs few files.
+ * less to be attacked, and a browser keeps the pages' files (import_map.h).
  */
 #include "console/server_lws.h"
 
@@ -20,11 +20,14 @@
 #define FILES_MAX   1024
 #define SERIAL_NAME "serial"
 
-/* No script, style or frame but our own files; nothing inline. */
+/* No script, style or frame but our own files; nothing inline but the import map, by its hash. */
+#define POLICY \
+	"default-src 'none'; script-src 'self' %s; style-src 'self'; img-src 'self' data:; connect-src 'self'; font-src 'self'; " \
+	"base-uri 'none'; form-action 'self'; frame-ancestors 'none'"
+static char policy[sizeof(POLICY) + CON_SCRIPT_HASH_TEXT];
+
 static const struct lws_protocol_vhost_options headers[] = {
-	{ &headers[1], NULL, "content-security-policy:",
-	  "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self' data:; connect-src 'self'; font-src 'self'; "
-	  "base-uri 'none'; form-action 'self'; frame-ancestors 'none'" },
+	{ &headers[1], NULL, "content-security-policy:", policy },
 	{ &headers[2], NULL, "x-content-type-options:", "nosniff" },
 	{ &headers[3], NULL, "x-frame-options:", "DENY" },
 	{ &headers[4], NULL, "referrer-policy:", "no-referrer" },
@@ -190,7 +193,7 @@ static void library_load(struct con_files *files, const char *name, const char *
 static int files_load(struct con_server *server, const struct con_options *options)
 {
 	struct con_files *files = &server->files;
-	char error[512];
+	char error[512], hash[CON_SCRIPT_HASH_TEXT];
 	int rc = con_files_add(files, options->pages, "", error, sizeof(error));
 	unsigned first;
 
@@ -198,6 +201,8 @@ static int files_load(struct con_server *server, const struct con_options *optio
 		cl_error("%s", error);
 		return rc;
 	}
+	rc = con_import_map_add(files, hash);
+	snprintf(policy, sizeof(policy), POLICY, hash);
 	library_load(files, "novnc", options->novnc, novnc);
 	library_load(files, "chart", options->chart, (const char *const[]){ "", NULL });
 	first = files->count;

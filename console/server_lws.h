@@ -16,6 +16,7 @@
 #include "console/certificate.h"
 #include "console/edge.h"
 #include "console/files.h"
+#include "console/import_map.h"
 #include "console/watch.h"
 
 #define CON_PEERS_MAX	 480u /* connections */
@@ -126,6 +127,7 @@ struct con_reply {
 	int status;
 	const char *type;
 	const char *cookie, *etag, *disposition; /* or NULL */
+	bool immutable; /* the address names this content */
 };
 /* Sends the head; data (borrowed until the request ends) or own (taken over) follows when there is room. Non-zero: hang up. */
 int con_reply_begin(struct con_http *http, const struct con_reply *reply, const char *data, char *own, size_t len_bytes);

@@ -8,14 +8,18 @@
 
 int con_stream_begin(struct con_server *server, struct con_http *http)
 {
+	const struct con_session *session = con_session_get(&server->edge->sessions, http->order.session, cl_now_ms());
+
 	if (server->streams >= CON_STREAMS_MAX) {
 		con_order_refuse(&http->order, 503, "EAGAIN", "the limit of %u open pages is reached", CON_STREAMS_MAX);
 		return con_reply_refusal(http);
 	}
+	http->reader.changes = http->order.changes;
+	if (!session || con_watch_join(server->watch, session->limited ? session->rights : NULL, &http->reader) < 0)
+		return -1;
 	http->stream = true;
 	http->said_ms = cl_now_ms();
 	server->streams++;
-	con_watch_lookers(server->watch, 1);
 	if (con_reply_begin(http, &(struct con_reply){ .status = 200, .type = "text/event-stream" }, NULL, NULL, 0))
 		return -1;
 	/* It may be quiet for long, and needs its request no more. */
@@ -43,7 +47,7 @@ int con_stream_more(struct con_server *server, struct con_http *http)
 			(void)send_text(http, over, strlen(over));
 			return -1;
 		}
-		http->news = con_watch_next(server->watch, &http->reader);
+		http->news = con_feed_next(&http->reader);
 		http->left_bytes = http->news ? http->news->len_bytes : 0;
 		http->data = http->news ? http->news->text : NULL;
 	}
@@ -55,7 +59,7 @@ int con_stream_more(struct con_server *server, struct con_http *http)
 	http->data += n;
 	http->left_bytes -= n;
 	if (!http->left_bytes) {
-		con_news_put(server->watch, http->news);
+		con_news_put(http->news);
 		http->news = NULL;
 	}
 	lws_callback_on_writable(http->wsi);

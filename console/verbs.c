@@ -163,7 +163,7 @@ static void own_paths(json_t *paths)
 		{ "/login", "post", "Begins a session: user and password; sets the cookie, replies with user, role and csrf" },
 		{ "/logout", "post", "Ends the session" },
 		{ "/session", "get", "Who is logged in: user, role and csrf" },
-		{ "/stream", "get", "Server-sent events: `status` (summary with the rows of vm-list) when it has changed, `happened` for each event of the cluster" },
+		{ "/stream", "get", "Server-sent events: `status` (summary with the rows of vm-list) when it has changed, `happened` for each event of the cluster. With ?changes=true, `changes` events follow the first `status`: set, unset and splice, as in the guide" },
 		{ "/serial", "get", "A VM's serial console as a WebSocket: ?name=VM" },
 		{ "/display", "get", "A VM's display as a WebSocket that speaks VNC: ?name=VM" },
 	};

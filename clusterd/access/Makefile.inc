@@ -26,6 +26,8 @@ libclusterd_io_a_SOURCES += \
 	clusterd/requests/request_audit.c \
 	clusterd/requests/request_listing.c \
 	clusterd/requests/request_listing.h \
+	clusterd/requests/status_changes.c \
+	clusterd/requests/status_changes.h \
 	clusterd/requests/request_token.c
 clusterd_ctl_clusterctl_SOURCES += clusterd/ctl/access.c clusterd/ctl/access.h \
 	clusterd/ctl/restore_rights.c clusterd/ctl/restore_rights.h

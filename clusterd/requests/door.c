@@ -22,6 +22,7 @@
 #include "clusterd/requests/login.h"
 #include "clusterd/requests/outside.h"
 #include "clusterd/requests/request.h"
+#include "clusterd/requests/status_changes.h"
 #include "clusterd/requests/verb_class.h"
 #include "clusterd/system/paths.h"
 #include "common/cl_cleanup.h"
@@ -233,12 +234,14 @@ static void on_request(void *arg, struct cl_ctl_request req, const char *verb, c
 	else if (strcmp(verb, "sessions") == 0)
 		cl_ctl_reply(door.server, req, json_pack("{s:b s:s s:o}", "ok", 1, "cause", CD_SESSION_ENDED, "end",
 							 cd_sessions_report(json_object_get(msg, "sessions"))));
+	else if (strcmp(verb, "changes") == 0)
+		cl_ctl_reply(door.server, req, cd_status_changes(arg, msg));
 	else if (strcmp(verb, "may-operate") == 0)
 		do_may_operate(arg, req, msg);
 	else if (strcmp(verb, "certificate") == 0)
 		do_certificate(arg, req, msg);
 	else
-		cl_ctl_reply_error(door.server, req, ENOSYS, "verb '%.40s': known are ask, ask-token, login, recheck, sessions, may-operate and certificate", verb);
+		cl_ctl_reply_error(door.server, req, ENOSYS, "verb '%.40s': known are ask, ask-token, login, recheck, sessions, changes, may-operate and certificate", verb);
 }
 
 static int32_t on_readable(int32_t fd __attribute__((unused)), int32_t events __attribute__((unused)),
@@ -268,6 +271,7 @@ void cd_door_keep(struct cd *cd)
 	char path[CD_PATH_MAX];
 	int rc = 0;
 
+	cd_status_changes_keep();
 	if (door.uid || cd_now_ms() < door.look_ms)
 		return;
 	door.look_ms = cd_now_ms() + DOOR_LOOK_MS;

@@ -24,7 +24,7 @@ static void set_add(json_t *list, const char *text)
 	json_array_append_new(list, json_string(text));
 }
 
-void cd_request_summary(struct cd *cd, struct cd_ipc_call *call, const json_t *request)
+json_t *cd_listing_summary(struct cd *cd)
 {
 	const struct core_state *st = cd_state(cd);
 	json_t *summary = cd_view_cluster(cd), *bridges = json_object();
@@ -39,7 +39,12 @@ void cd_request_summary(struct cd *cd, struct cd_ipc_call *call, const json_t *r
 		if (st->netdefs[i].kind <= CORE_NETDEF_NETWORK)
 			json_object_set_new(bridges, st->netdefs[i].name, json_true());
 	json_object_set_new(summary, "bridges", bridges);
-	cd_ipc_reply(call, summary);
+	return summary;
+}
+
+void cd_request_summary(struct cd *cd, struct cd_ipc_call *call, const json_t *request)
+{
+	cd_ipc_reply(call, cd_listing_summary(cd));
 }
 
 static json_t *flag(bool value)
@@ -100,6 +105,13 @@ static json_t *vm_row(struct cd *cd, uint16_t index, size_t *bytes)
 	if (json_object_get(row, "boot_fault")) /* the reason, and two short members */
 		*bytes += (size_t)2 * CD_CONDITION_TEXT_MAX;
 	return row;
+}
+
+json_t *cd_listing_row(struct cd *cd, uint16_t index)
+{
+	size_t bytes = 0;
+
+	return vm_row(cd, index, &bytes);
 }
 
 void cd_request_vm_list(struct cd *cd, struct cd_ipc_call *call, const json_t *request)

@@ -7,8 +7,11 @@
 #include "clusterd/system/ipc_qb.h"
 
 /* `status` with an empty `vms`, and the bridges that VMs use. */
+json_t *cd_listing_summary(struct cd *cd);
 void cd_request_summary(struct cd *cd, struct cd_ipc_call *call, const json_t *request);
-/* One page of brief rows. Members that are false or empty are left out. */
+/* The brief row of the VM in that slot. Members that are false or empty are left out. */
+json_t *cd_listing_row(struct cd *cd, uint16_t index);
+/* One page of brief rows. */
 void cd_request_vm_list(struct cd *cd, struct cd_ipc_call *call, const json_t *request);
 /* One VM as in `status`. */
 void cd_request_vm_show(struct cd *cd, struct cd_ipc_call *call, const json_t *request);

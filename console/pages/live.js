@@ -1,9 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 // What the cluster says of itself, as it changes: one stream of server-sent events for all pages, opened again when it breaks.
-import { logout, look, me } from "/api.js";
 
 export const live = {
-  status: null, // the newest that clusterd gave
+  status: null, // the newest that clusterd gave, with `tasks`; replaced at each change, never modified
   at: 0, // when it came: ages are counted from here
   events: [], // newest first
   trouble: "", // why there is nothing newer
@@ -13,14 +12,38 @@ const EVENTS_KEPT = 500;
 const RETRY_MS = [1000, 2000, 4000, 8000, 15000];
 let source = null, timer = 0, tries = 0, changed = () => {};
 
+// The running tasks, newest first as in task-list.
+const tasksOf = ({ jobs }) => (jobs === live.status?.jobs ? live.status.tasks : [...jobs].sort((a, b) => b.id - a.id));
+
 function take(status) {
   if (status.ok) {
-    live.status = status;
+    live.status = { ...status, tasks: tasksOf(status) };
     live.at = Date.now();
   }
   live.trouble = status.ok ? "" : status.error;
   tries = 0;
   changed();
+}
+
+// Splices ascend, and each index counts the rows of the new list.
+function spliced(rows, splices) {
+  const parts = [];
+  let from = 0, length = 0;
+  for (const [index, removed, added] of splices) {
+    const kept = index - length;
+    parts.push(rows.slice(from, from + kept), added);
+    from += kept + removed;
+    length = index + added.length;
+  }
+  return [...parts, rows.slice(from)].flat();
+}
+
+// Unchanged members and rows keep their identity. The console sends a complete status after an error or a gap.
+function apply({ set, unset = [], splice = {} }) {
+  const status = { ...live.status, ...set };
+  for (const key of unset) delete status[key];
+  for (const [key, splices] of Object.entries(splice)) status[key] = spliced(status[key], splices);
+  take(status);
 }
 
 function happened(event) {
@@ -41,28 +64,10 @@ function broke() {
   timer = setTimeout(open, RETRY_MS[Math.min(tries++, RETRY_MS.length - 1)]);
 }
 
-const POLL_MS = 2000, IDLE_MS = 30 * 60000;
-let usedAt = 0;
-for (const type of ["keydown", "pointerdown"]) addEventListener(type, () => { usedAt = Date.now(); }, true);
-
-// The stream has all VMs, so a limited role polls. That keeps its session alive, so the page applies the idle limit.
-async function poll(session, since) {
-  if (Date.now() - usedAt > IDLE_MS) {
-    await logout();
-    dispatchEvent(new Event("logged-out"));
-    return;
-  }
-  const [status, news] = await Promise.all([look("status"), look("events", { since })]).catch((e) => [{ error: e.message }, { events: [] }]);
-  if (me.csrf !== session) return;
-  take(status);
-  news.events.forEach(happened);
-  const next = news.newest < since ? 0 : Math.max(news.last || since, (news.newest || 0) - EVENTS_KEPT);
-  timer = setTimeout(poll, POLL_MS, session, next);
-}
-
 function open() {
-  source = new EventSource("/api/v1/stream");
+  source = new EventSource("/api/v1/stream?changes=true");
   source.addEventListener("status", (e) => take(JSON.parse(e.data)));
+  source.addEventListener("changes", (e) => apply(JSON.parse(e.data)));
   source.addEventListener("happened", (e) => happened(JSON.parse(e.data)));
   source.addEventListener("over", () => {
     stop();
@@ -78,9 +83,7 @@ function open() {
 export function start(onChange) {
   stop();
   changed = onChange;
-  usedAt = Date.now();
-  if (me.limited) poll(me.csrf, 0);
-  else open();
+  open();
 }
 
 export function stop() {

@@ -70,6 +70,12 @@ EXTRA_DIST += %D%/access_requests.py %D%/access_api.py %D%/access_schema.py
 .PHONY: cluster-access
 cluster-access: cluster-programs cluster-services console/holdfast-console console/login-check console/openapi.json
 	$(srcdir)/tests/cluster/access.py
+dist_check_SCRIPTS += %D%/console_stream.py
+EXTRA_DIST += %D%/console_traffic.py
+.PHONY: cluster-stream console-programs
+console-programs: cluster-programs console/holdfast-console console/login-check console/openapi.json
+cluster-stream: console-programs
+	$(srcdir)/tests/cluster/console_stream.py
 dist_check_SCRIPTS += %D%/pacemaker.py %D%/reboots.py
 .PHONY: cluster-package cluster-pacemaker cluster-reboots
 cluster-package: cluster-programs

@@ -51,9 +51,10 @@ EXCHANGES = []  # (verb, request, status, reply)
 
 
 class User:
-    """A logged-in user of n1's web console."""
+    """A logged-in user of a web console, by default n1's."""
 
-    def __init__(self, name, ca):
+    def __init__(self, name, ca, address="10.99.0.1"):
+        self.address = address
         self.tls = ssl.create_default_context(cadata=ca)
         self.tls.check_hostname = False
         self.headers = {"Content-Type": "application/json"}
@@ -68,7 +69,7 @@ class User:
         body = members if raw else json.dumps(members)
         headers = {**self.headers, **({"Content-Type": "application/octet-stream"} if raw else {})}
         for _ in range(100):
-            link = http.client.HTTPSConnection("10.99.0.1", 7403, timeout=140, context=self.tls)
+            link = http.client.HTTPSConnection(self.address, 7403, timeout=140, context=self.tls)
             link.request("POST", f"/api/v1/{verb}", body, headers)
             response = link.getresponse()
             reply = json.loads(response.read())

@@ -4,6 +4,7 @@
 #include "clusterd/requests/access/access_requests.h"
 #include "clusterd/requests/outside.h"
 #include "clusterd/requests/request.h"
+#include "clusterd/requests/status_changes.h"
 #include "common/cl_ctl.h"
 #include "common/cl_log.h"
 #include "tests/unit/unit.h"
@@ -57,6 +58,16 @@ void cd_certificate_give(struct cd *daemon, struct cd_ipc_call *call, uint64_t k
 bool cd_outside_operator_passes(const struct core_state *st, const json_t *request, char *error, size_t cap_bytes)
 {
 	return true;
+}
+
+/* tests/cluster/console_stream.py checks the changes on a real cluster. */
+json_t *cd_status_changes(struct cd *daemon, const json_t *request)
+{
+	abort();
+}
+
+void cd_status_changes_keep(void)
+{
 }
 
 /* In the place of the real one. */

@@ -16,6 +16,10 @@ cl_lease_test_LDADD = libcommon_io.a libcommon.a $(CUNIT_LIBS)
 
 cl_moment_test_SOURCES = %D%/cl_moment_test.c
 
+test_programs += cl_delta_test
+cl_delta_test_SOURCES = %D%/cl_delta_test.c
+cl_delta_test_LDADD = $(COMMON_LIBS) $(CUNIT_LIBS)
+
 test_programs += cl_gate_test
 cl_gate_test_SOURCES = %D%/cl_gate_test.c
 cl_gate_test_LDADD = $(COMMON_LIBS) $(CUNIT_LIBS) -lpthread

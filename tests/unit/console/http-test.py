@@ -2,6 +2,8 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """The web console as its enemies see it: forged, stolen, huge, deep and idle requests to the real program, with a stand-in for
 clusterd (stand_in.py).  Each is refused with a sentence, and clusterd is never asked for the change."""
+import base64
+import hashlib
 import http.client
 import json
 import os
@@ -79,6 +81,30 @@ def pages(directory):
         check(f"{path} is no page", status in (400, 403, 404) and "root:" not in str(text), (status, text))
 
 
+def reloads(directory):
+    """A browser may keep each module, and loading all of them again and again uses up nothing that the API needs."""
+    b = Browser("127.0.0.10")
+    _, page, r = b.send("GET", "/")
+    text = re.search(r'<script type="importmap">(.*?)</script>', page)[1]
+    digest = base64.b64encode(hashlib.sha256(text.encode()).digest()).decode()
+    check("the policy allows the import map", f"'sha256-{digest}'" in r.getheader("Content-Security-Policy"))
+    check("the start page is checked at each load", r.getheader("Cache-Control") == "no-cache")
+    modules = json.loads(text)["imports"]
+    check("the map has each module", set(modules) == {f"/{name}" for name in os.listdir(directory) if name.endswith(".js")}, modules)
+    c = http.client.HTTPSConnection("127.0.0.1", PORT, timeout=20, context=tls, source_address=(b.address, 0))
+    seen = set()
+    for address in list(modules.values()) * 10:
+        c.request("GET", address)
+        r = c.getresponse()
+        r.read()
+        seen.add((r.status, r.getheader("Cache-Control")))
+    c.close()
+    check("ten loads of all modules", seen == {(200, "max-age=31536000, immutable")}, seen)
+    refused("the API after these loads", b.send("GET", "/api/v1/session"), 401)
+    for address in ("/app.js", "/app.js?v=", "/app.js?v=0123456789abcdef", modules["/app.js"] + "0"):
+        check(f"{address} is not kept", b.send("GET", address)[2].getheader("Cache-Control") == "no-cache")
+
+
 def strangers():
     b = Browser("127.0.0.2")
     for path in ("status", "session", "stream", "why?object=vm&name=web1", "serial?name=web1"):
@@ -118,6 +144,7 @@ def nonsense(alice):
     refused("another verb in the body", alice.post("vm-stop", {"do": "vm-delete", "name": "web1"}), 400)
     refused("an unknown verb", alice.post("vm-explode", {"name": "web1"}), 404)
     refused("an unknown argument", alice.send("GET", "/api/v1/why?object=vm&colour=red"), 400)
+    refused("a stream with a wrong argument", alice.send("GET", "/api/v1/stream?changes=yes"), 400)
     refused("a wrong type", alice.send("GET", "/api/v1/job?id=seven"), 400)
     refused("a verb that is a script", alice.post("%3Cscript%3E", {}), 404)
     refused("root's verb", alice.post("node-run", {"name": "n1", "command": "id"}), 404)
@@ -224,6 +251,7 @@ def main():
                     time.sleep(0.1)
             asked = lambda: [json.loads(line) for line in open(log.name)]
             pages(served)
+            reloads(served)
             strangers()
             alice = Browser()
             status, reply, _ = alice.login("alice", "ecila")

@@ -240,6 +240,8 @@ class Client(socketserver.StreamRequestHandler):
                 good = m["password"] == m["user"][::-1] and m["user"] in ("alice", "victor")
                 out = {"ok": good, "result": {"ok": True, "admin": m["user"] == "alice"}} if good else \
                     {"ok": False, "code": "EACCES", "error": "incorrect user name or password"}
+            elif m["do"] != "ask":  # as a clusterd that is older than the console
+                out = refuse("ENOSYS", f"the stand-in does not know '{m['do']}'")
             else:
                 with lock:
                     if m["request"]["do"] not in ("status", "summary", "vm-list", "events"):
