@@ -142,6 +142,8 @@ int con_stream_begin(struct con_server *server, struct con_http *http);
 int con_stream_more(struct con_server *server, struct con_http *http);
 /* Each second, and when there is news. */
 void con_streams_wake(struct con_server *server);
+/* After each turn of the loop: ends the streams that their clients have closed. */
+void con_streams_reap(struct con_server *server);
 
 /* ---- download_lws.c ---- */
 /* The request for the next part, whose descriptor is then in http->part; or NULL. */

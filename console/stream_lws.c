@@ -2,6 +2,7 @@
 /* Server-sent events: each open page gets what is newer than what it has; see server_lws.h. */
 #include "console/server_lws.h"
 
+#include <poll.h>
 #include <string.h>
 
 #include "common/cl_time.h"
@@ -71,4 +72,26 @@ void con_streams_wake(struct con_server *server)
 	for (struct con_http *http = server->list; http; http = http->next)
 		if (http->stream && http->wsi)
 			lws_callback_on_writable(http->wsi);
+}
+
+/*
+ * libwebsockets does not read from a connection during a reply.  Left alone, a closed stream would keep
+ * its place, and its end of file would keep the loop busy, until the next write fails.
+ */
+void con_streams_reap(struct con_server *server)
+{
+	struct pollfd fds[CON_STREAMS_MAX];
+	struct lws *streams[CON_STREAMS_MAX];
+	unsigned count = 0;
+
+	for (struct con_http *http = server->list; http && count < CON_STREAMS_MAX; http = http->next)
+		if (http->stream && http->wsi) {
+			streams[count] = http->wsi;
+			fds[count++] = (struct pollfd){ .fd = lws_get_socket_fd(http->wsi), .events = POLLRDHUP };
+		}
+	if (!count || poll(fds, count, 0) <= 0)
+		return;
+	for (unsigned i = 0; i < count; i++)
+		if (fds[i].revents)
+			lws_set_timeout(streams[i], PENDING_TIMEOUT_KILLED_BY_PARENT, LWS_TO_KILL_SYNC);
 }

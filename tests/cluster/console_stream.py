@@ -15,7 +15,6 @@ import console_traffic as traffic
 import schedule
 import world as worlds
 from operate import expect
-from oracle import Violation
 from schedule import must, wait_for
 
 SMALL, LARGE, GROWTH, POLLS = 30, 300, 1.5, 6
@@ -74,12 +73,17 @@ class Pages:
     def costs(self):
         idle, edit = self.cost(self.polls_wait), self.cost(self.edit)
         poll_bytes = idle["poller bytes"] / idle["polls"]
-        return {"requests per idle poll": idle["poller requests"] / idle["polls"],
-                "bytes per idle poll": poll_bytes,
+        return {"requests to clusterd per idle poll": idle["poller requests"] / idle["polls"],
+                "bytes with clusterd per idle poll": poll_bytes,
                 "idle bytes to the pages": idle["page"] + idle["limited"],
-                "extra bytes for an edit": edit["poller bytes"] - edit["polls"] * poll_bytes,
+                "bytes with clusterd for an edit":
+                    edit["poller bytes"] - edit["polls"] * poll_bytes,
                 "bytes to the page for an edit": edit["page"],
                 "bytes to the limited page for an edit": edit["limited"]}
+
+
+def grown(small, large):
+    return [what for what in small if large[what] > GROWTH * small[what]]
 
 
 def scale(world, pages):
@@ -94,9 +98,8 @@ def scale(world, pages):
     expect("unprotected VMs", LARGE, len(status["unprotected"]))
     for what, small in costs[0].items():
         print(f"{what}: {small:.1f} with {SMALL} VMs, {costs[1][what]:.1f} with {LARGE}")
-    grown = [what for what, small in costs[0].items() if costs[1][what] > GROWTH * small]
-    if grown:
-        raise Violation(f"grows with the number of VMs: {grown}")
+    expect("costs that grow with the number of VMs", [], grown(*costs))
+    return costs[0]
 
 
 def changes(pages, name):
@@ -142,7 +145,7 @@ def story(world):
     schedule.set_up(world)
     worlds.sh("ip", "addr", "add", "10.99.0.200/24", "dev", "br0")
     pages = Pages(world)
-    scale(world, pages)
+    small = scale(world, pages)
 
     whole = traffic.Stream(pages.alice, "stream")
     pages.streams.append((pages.alice, whole))
@@ -156,6 +159,8 @@ def story(world):
     pages.agree("a page that opens later")
     pages.relay.older = True
     changes(pages, "older")
+    expect("the check notices a listing of all VMs", True,
+           any("clusterd" in what for what in grown(small, pages.costs())))
     pages.relay.older = False
     pages.node.signal(signal.SIGKILL, "clusterd")
     pages.after("vm", "create", "restarted", "--kernel", "/shared/kernel", "--memory", "64M")

@@ -179,6 +179,19 @@ def who(alice, asked):
     check("who disarmed", any(a["do"] == "cluster-disarm" and a["who"] == a["by"] == "alice@127.0.0.1" for a in seen), seen)
 
 
+def closed_stream(alice):
+    """The console ends a stream that the client has closed, without waiting for a write to fail."""
+    s = tls.wrap_socket(socket.create_connection(("127.0.0.1", PORT), timeout=60))
+    s.sendall(f"GET /api/v1/stream?changes=true HTTP/1.1\r\nHost: x\r\nCookie: {alice.headers['Cookie']}\r\n\r\n".encode())
+    with s, s.makefile("rb") as lines:
+        check("the stream begins with the status", b"event: status\n" in lines)
+        socket.socket.shutdown(s, socket.SHUT_WR)  # of TCP only: what still comes can be read
+        try:
+            check("a closed stream is ended", b": still here\n" not in lines)
+        except OSError as error:
+            check("a closed stream is ended", not isinstance(error, TimeoutError), error)
+
+
 def viewer():
     v = Browser("127.0.0.6")
     status, reply, _ = v.login("victor", "rotciv")
@@ -261,6 +274,7 @@ def main():
             forged(alice)
             nonsense(alice)
             huge(alice)
+            closed_stream(alice)
             viewer()
             changes = [a for a in asked() if a["do"] != "why" and not a.get("plan")]
             check("clusterd was asked for no change", not changes, changes)
