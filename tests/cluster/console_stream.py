@@ -58,8 +58,11 @@ class Pages:
     def edit(self):
         self.edits += 1
         text = f"edit {self.edits:03}"
+        events = {stream: stream.seen["happened"] for stream in (self.all, self.own)}
         must(self.node, "vm", "set", "vm0", "--display-name", text)
-        wait_for(text, 60, lambda: all(text.encode() in s.text for s in (self.all, self.own)))
+        wait_for(f"{text} and its event arrive", 60, lambda: all(
+            text.encode() in stream.text and stream.seen["happened"] > before
+            for stream, before in events.items()))
 
     def cost(self, action):
         """The lowest of three, which leaves out the periodic update of figures."""

@@ -5,6 +5,7 @@ clusterd (stand_in.py).  Each is refused with a sentence, and clusterd is never 
 import base64
 import hashlib
 import http.client
+import itertools
 import json
 import os
 import re
@@ -187,7 +188,7 @@ def closed_stream(alice):
         check("the stream begins with the status", b"event: status\n" in lines)
         socket.socket.shutdown(s, socket.SHUT_WR)  # of TCP only: what still comes can be read
         try:
-            check("a closed stream is ended", b": still here\n" not in lines)
+            check("a closed stream is ended", len(list(itertools.islice(lines, 100))) < 100)
         except OSError as error:
             check("a closed stream is ended", not isinstance(error, TimeoutError), error)
 
