@@ -2,20 +2,25 @@
 /* Server-sent events: each open page gets what is newer than what it has; see server_lws.h. */
 #include "console/server_lws.h"
 
+#include <poll.h>
 #include <string.h>
 
 #include "common/cl_time.h"
 
 int con_stream_begin(struct con_server *server, struct con_http *http)
 {
+	const struct con_session *session = con_session_get(&server->edge->sessions, http->order.session, cl_now_ms());
+
 	if (server->streams >= CON_STREAMS_MAX) {
 		con_order_refuse(&http->order, 503, "EAGAIN", "the limit of %u open pages is reached", CON_STREAMS_MAX);
 		return con_reply_refusal(http);
 	}
+	http->reader.changes = http->order.changes;
+	if (!session || con_watch_join(server->watch, session->limited ? session->rights : NULL, &http->reader) < 0)
+		return -1;
 	http->stream = true;
 	http->said_ms = cl_now_ms();
 	server->streams++;
-	con_watch_lookers(server->watch, 1);
 	if (con_reply_begin(http, &(struct con_reply){ .status = 200, .type = "text/event-stream" }, NULL, NULL, 0))
 		return -1;
 	/* It may be quiet for long, and needs its request no more. */
@@ -43,7 +48,7 @@ int con_stream_more(struct con_server *server, struct con_http *http)
 			(void)send_text(http, over, strlen(over));
 			return -1;
 		}
-		http->news = con_watch_next(server->watch, &http->reader);
+		http->news = con_feed_next(&http->reader);
 		http->left_bytes = http->news ? http->news->len_bytes : 0;
 		http->data = http->news ? http->news->text : NULL;
 	}
@@ -55,7 +60,7 @@ int con_stream_more(struct con_server *server, struct con_http *http)
 	http->data += n;
 	http->left_bytes -= n;
 	if (!http->left_bytes) {
-		con_news_put(server->watch, http->news);
+		con_news_put(http->news);
 		http->news = NULL;
 	}
 	lws_callback_on_writable(http->wsi);
@@ -67,4 +72,26 @@ void con_streams_wake(struct con_server *server)
 	for (struct con_http *http = server->list; http; http = http->next)
 		if (http->stream && http->wsi)
 			lws_callback_on_writable(http->wsi);
+}
+
+/*
+ * libwebsockets does not read from a connection during a reply.  Left alone, a closed stream would keep
+ * its place, and its end of file would keep the loop busy, until the next write fails.
+ */
+void con_streams_reap(struct con_server *server)
+{
+	struct pollfd fds[CON_STREAMS_MAX];
+	struct lws *streams[CON_STREAMS_MAX];
+	unsigned count = 0;
+
+	for (struct con_http *http = server->list; http && count < CON_STREAMS_MAX; http = http->next)
+		if (http->stream && http->wsi) {
+			streams[count] = http->wsi;
+			fds[count++] = (struct pollfd){ .fd = lws_get_socket_fd(http->wsi), .events = POLLRDHUP };
+		}
+	if (!count || poll(fds, count, 0) <= 0)
+		return;
+	for (unsigned i = 0; i < count; i++)
+		if (fds[i].revents)
+			lws_set_timeout(streams[i], PENDING_TIMEOUT_KILLED_BY_PARENT, LWS_TO_KILL_SYNC);
 }
