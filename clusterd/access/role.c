@@ -24,6 +24,7 @@ static const char *const operator_verbs[] = {
 	"vm-cancel",
 	"vm-agent",
 	"vm-checkpoint-create",
+	"vm-checkpoint-set",
 	"vm-checkpoint-apply",
 	"vm-checkpoint-delete",
 	"vm-checkpoint-merge",

@@ -15,6 +15,7 @@
 #include "clusterd/config/quantity_json.h"
 #include "clusterd/config/resource_json.h"
 #include "clusterd/config/settings_json.h"
+#include "clusterd/core/vm/checkpoint_description.h"
 #include "clusterd/core/vm/machine_type.h"
 #include "clusterd/system/check.h"
 #include "clusterd/system/field.h"
@@ -523,6 +524,23 @@ static void nets_read(struct reading *r, const json_t *vm, const char *base,
 	}
 }
 
+/* Of the last layer. */
+static void description_read(struct reading *r, const json_t *layer, const char *base, struct core_layers *l)
+{
+	const char *text = text_get(r, layer, base, "description", false, CORE_DESCRIPTION_MAX);
+	const json_t *value = json_object_get(layer, "description");
+	const uint8_t at = (uint8_t)(l->count - 1);
+
+	if (!text[0])
+		return;
+	if (r->cluster && r->cluster->level < CORE_LEVEL_R5)
+		wrong_from(r, CORE_LEVEL_R5, base, "description", value, "a description from functional level 11 on");
+	else if (!l->list[at].name[0] || !core_description_valid(text))
+		wrong(r, base, "description", value, "printable UTF-8 text, for a layer with a checkpoint");
+	else if (!core_description_put(l, at, text))
+		wrong(r, base, "description", value, "16384 bytes for all checkpoint descriptions of a VM");
+}
+
 static void layers_read(struct reading *r, const json_t *vm, const char *base, struct core_layers *l)
 {
 	const json_t *layer;
@@ -533,7 +551,7 @@ static void layers_read(struct reading *r, const json_t *vm, const char *base, s
 		char at[128];
 
 		snprintf(at, sizeof(at), "%.90s.layers[%zu]", base, i);
-		if (!members_known(r, layer, at, " file qcow2 below checkpoint ts_ms current "))
+		if (!members_known(r, layer, at, " file qcow2 below checkpoint description ts_ms current "))
 			continue;
 		l->list[i].file = (uint32_t)number_get(r, layer, at, "file", true, 0, CORE_LAYER_QCOW2 / 2);
 		l->list[i].below = (uint8_t)number_get(r, layer, at, "below", true, 0, CORE_LAYERS_MAX);
@@ -549,6 +567,7 @@ static void layers_read(struct reading *r, const json_t *vm, const char *base, s
 		else if (qcow2)
 			l->list[i].file |= CORE_LAYER_QCOW2;
 		l->count = (uint8_t)(i + 1);
+		description_read(r, layer, at, l);
 	}
 	if (!core_layers_sound(l))
 		wrong(r, base, "layers", json_object_get(vm, "layers"), "a tree: `below` is the number of another entry, from 1, or 0");

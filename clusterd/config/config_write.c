@@ -13,6 +13,7 @@
 #include "clusterd/config/protect_json.h"
 #include "clusterd/config/resource_json.h"
 #include "clusterd/config/settings_json.h"
+#include "clusterd/core/vm/checkpoint_description.h"
 #include "clusterd/system/node_file.h"
 
 static json_t *uuid_json(const uint8_t *uuid)
@@ -63,10 +64,11 @@ static json_t *layers_json(const struct core_layers *l)
 	json_t *list = l->count ? json_array() : NULL;
 
 	for (uint8_t i = 0; i < l->count; i++)
-		json_array_append_new(list, json_pack("{s:I s:o* s:i s:o* s:I s:o*}", "file", (json_int_t)core_layer_number(l->list[i].file),
+		json_array_append_new(list, json_pack("{s:I s:o* s:i s:o* s:I s:o* s:s*}", "file", (json_int_t)core_layer_number(l->list[i].file),
 						      "qcow2", l->list[i].file & CORE_LAYER_QCOW2 ? json_true() : NULL, "below", (int)l->list[i].below,
 						      "checkpoint", l->list[i].name[0] ? json_string(l->list[i].name) : NULL, "ts_ms",
-						      (json_int_t)l->list[i].wall_ms, "current", i == l->current ? json_true() : NULL));
+						      (json_int_t)l->list[i].wall_ms, "current", i == l->current ? json_true() : NULL, "description",
+						      l->list[i].name[0] && l->list[i].description_bytes ? core_description_of(l, i) : NULL));
 	return list;
 }
 

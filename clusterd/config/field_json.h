@@ -20,6 +20,8 @@ int cd_setting_read(const struct core_state *st, const struct core_field *f, con
 		    void *object, char *error, size_t cap_bytes);
 /* As cd_type_cause(), for a value of this field. */
 const char *cd_setting_cause(const struct core_field *f, const json_t *value);
+/* Copies a text of several lines, with LF in place of CR LF.  False: the text does not fit. */
+bool cd_prose_copy(const char *text, char *out, size_t cap_bytes);
 json_t *cd_field_describe(const char *scope, const struct core_field *f);
 /* The table itself, for forms and schemas: the rows and choices that the functional level has. */
 json_t *cd_fields_describe(uint32_t level);

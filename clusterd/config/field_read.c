@@ -94,19 +94,31 @@ static bool tags_read(const json_t *list, char *out, size_t cap_bytes)
 	return json_is_array(list);
 }
 
-static bool text_read(const struct core_field *f, const char *text, char *out)
+static bool text_copy(const char *text, bool prose, char *out, size_t cap_bytes)
 {
 	size_t len = 0;
 
 	for (; *text; text++) {
-		if (f->type == CORE_FIELD_PROSE && text[0] == '\r' && (text[1] == '\n' || !text[1]))
+		if (prose && text[0] == '\r' && (text[1] == '\n' || !text[1]))
 			continue;
-		if (len + 1 == f->size)
+		if (len + 1 == cap_bytes)
 			return false;
 		out[len++] = *text;
 	}
-	return len || (f->type != CORE_FIELD_NAME && f->type != CORE_FIELD_INTERFACE &&
-		       f->type != CORE_FIELD_UNIT);
+	out[len] = '\0';
+	return true;
+}
+
+bool cd_prose_copy(const char *text, char *out, size_t cap_bytes)
+{
+	return text_copy(text, true, out, cap_bytes);
+}
+
+static bool text_read(const struct core_field *f, const char *text, char *out)
+{
+	return text_copy(text, f->type == CORE_FIELD_PROSE, out, f->size) &&
+	       (out[0] || (f->type != CORE_FIELD_NAME && f->type != CORE_FIELD_INTERFACE &&
+			   f->type != CORE_FIELD_UNIT));
 }
 
 static bool value_read(const struct core_state *st, const struct core_field *f, const json_t *value,

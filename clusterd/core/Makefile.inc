@@ -43,6 +43,8 @@ clusterd_core_sources = \
 	clusterd/core/vm/vm.c clusterd/core/vm/vm_verbs.c \
 	clusterd/core/node/outage.c clusterd/core/node/outage.h clusterd/core/vm/pause.c clusterd/core/vm/pause.h \
 	clusterd/core/vm/boot.c clusterd/core/vm/boot.h \
+	clusterd/core/vm/checkpoint_description.c clusterd/core/vm/checkpoint_description.h \
+	clusterd/core/vm/clone_source.c clusterd/core/vm/clone_source.h \
 	clusterd/core/service/config.c clusterd/core/service/place.c clusterd/core/service/storage_agents.c clusterd/core/service/service.c clusterd/core/service/service.h \
 	clusterd/core/service/services.h clusterd/core/service/service_verbs.c \
 	clusterd/replica/answered.c clusterd/replica/arbiter.c clusterd/replica/beat.c clusterd/replica/by_keys.c clusterd/replica/hello.c \

@@ -12,6 +12,7 @@
 
 #include "clusterd/core/internal.h"
 #include "clusterd/core/service/services.h"
+#include "clusterd/core/vm/checkpoint_description.h"
 
 #define REFUSE CORE_REFUSE
 
@@ -45,7 +46,7 @@ struct taken {
 	unsigned n_targets, n_protects;
 	char created[CL_NAME_MAX], changed[CL_NAME_MAX], grown[CL_NAME_MAX]; /* VMs come in the order of their names */
 	bool set;
-	unsigned vms, disks, volume_disks, layers;
+	unsigned vms, disks, volume_disks, layers, description_records;
 	struct core_coming coming;
 };
 
@@ -80,6 +81,9 @@ static void create_check(struct core_state *st, const struct core_command *cmd,
 	taken->disks += vm->disk_count;
 	taken->layers += cmd->layers.count;
 	core_vms_fit_check(st, ++taken->vms, taken->disks, taken->layers, vm->name, ans);
+	taken->description_records += core_layers_description_records(core_layers_of(&cmd->layers));
+	if (!ans->err)
+		core_descriptions_fit_check(st, taken->description_records, vm->name, ans);
 	if (ans->err)
 		return;
 	core_lookup_claim(st, core_key_of(CORE_KEY_VM, vm->name));

@@ -7,6 +7,7 @@
  * writes or reads.
  */
 #include "clusterd/core/coder.h"
+#include "clusterd/core/vm/checkpoint_description.h"
 #include "clusterd/core/compat/vm_positional.h"
 #include "clusterd/core/internal.h"
 #include "clusterd/core/vm/machine_type.h"
@@ -327,6 +328,15 @@ static void code_guest(struct coder *c, struct core_command *cmd)
 		c->r->bad = true;
 }
 
+/* From CORE_LEVEL_R5 on: nobody sets them before. */
+static void code_descriptions(struct coder *c, struct core_layers *l)
+{
+	if (tail_begin(c, core_layers_description_records(l) != 0)) {
+		core_descriptions_code(c, l);
+		tail_end(c, core_layers_description_records(l) != 0);
+	}
+}
+
 static void code_command(struct coder *c, struct core_command *cmd)
 {
 	const struct verb *verb;
@@ -365,6 +375,7 @@ static void code_command(struct coder *c, struct core_command *cmd)
 			code_nets(c, cmd);
 			if (tail_begin(c, cmd->layers.count != 0)) {
 				core_layers_code(c, core_layers_of(&cmd->layers));
+				code_descriptions(c, core_layers_of(&cmd->layers));
 				tail_end(c, cmd->layers.count && core_layers_sound(core_layers_of(&cmd->layers)));
 			}
 			tail_end(c, nets_mean(cmd) || cmd->layers.count);
@@ -491,10 +502,18 @@ static void code_command(struct coder *c, struct core_command *cmd)
 		code_nets(c, cmd);
 		break;
 	case CORE_CMD_CHECKPOINT_CREATE:
-		if (tail_begin(c, cmd->keep)) {
+		if (tail_begin(c, cmd->keep || cmd->description[0])) {
 			code_bool(c, &cmd->keep);
-			tail_end(c, cmd->keep);
+			if (tail_begin(c, cmd->description[0])) { /* from CORE_LEVEL_R5 on */
+				CODE_STR(c, cmd->description);
+				tail_end(c, cmd->description[0]);
+			}
+			tail_end(c, cmd->keep || cmd->description[0]);
 		}
+		break;
+	case CORE_CMD_CHECKPOINT_SET:
+		code_bytes(c, cmd->uuid, sizeof(cmd->uuid));
+		CODE_STR(c, cmd->description);
 		break;
 	case CORE_CMD_VM_EXPECT:
 		code_nets(c, cmd);
@@ -507,6 +526,7 @@ static void code_command(struct coder *c, struct core_command *cmd)
 				core_layers_code(c, core_layers_of(&cmd->layers));
 				for (uint8_t i = 0; i < cmd->layers.count; i++)
 					core_layer_recorded_code(c, &cmd->layers.list[i]);
+				code_descriptions(c, core_layers_of(&cmd->layers));
 				tail_end(c, cmd->layers.count && core_layers_sound(core_layers_of(&cmd->layers)));
 			}
 		}

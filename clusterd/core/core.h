@@ -418,6 +418,7 @@ enum core_command_kind {
 	CORE_CMD_VOLUME_GRACE, /* name; generation: the term; members: whom the grace period waits for. From the volume's owner */
 	CORE_CMD_NODE_HEALTH, /* node, memory_mib; level: its NUMA nodes; name: its version; text: its warning.  From that node, from CORE_LEVEL_R5 on */
 	CORE_CMD_DRILL, /* level: enum core_drill_action, which names the other fields */
+	CORE_CMD_CHECKPOINT_SET, /* name, uuid, target, description */
 	CORE_CMD_KINDS,
 };
 
@@ -524,6 +525,7 @@ struct core_command {
 	char links[CORE_LINKS_MAX][CORE_ADDRESS_MAX]; /* "": none */
 	char lun[CORE_LUN_MAX];
 	char text[CORE_TEXT_MAX];
+	char description[CORE_DESCRIPTION_MAX]; /* CHECKPOINT_CREATE, CHECKPOINT_SET; from CORE_LEVEL_R5 on */
 	char user[CORE_USER_MAX]; /* who asked; from CORE_LEVEL_R3 on */
 	struct core_task_command task;
 	struct core_token_grant token;

@@ -9,6 +9,7 @@
 #include "clusterd/core/capacity/idle.h"
 #include "clusterd/core/internal.h"
 #include "clusterd/core/service/services.h"
+#include "clusterd/core/vm/checkpoint_description.h"
 #include "clusterd/core/vm/settings/field.h"
 #include "clusterd/core/vm/settings/media.h"
 
@@ -100,8 +101,11 @@ uint64_t core_vm_digest(const struct core_state *st, const struct core_vm *vm)
 		if (v->nets[i].mtu || v->nets[i].queues)
 			hash = number(number(hash, v->nets[i].mtu), v->nets[i].queues);
 	}
-	for (uint8_t i = 0; i < vm->layers.count; i++)
+	for (uint8_t i = 0; i < vm->layers.count; i++) {
 		hash = number(text(hash, vm->layers.list[i].name), vm->layers.list[i].file);
+		if (vm->layers.list[i].description_bytes)
+			hash = text(hash, core_description_of(&vm->layers, i));
+	}
 	if (st->level < CORE_LEVEL_R3)
 		return number(hash, policy_digest(st, &vm->policy));
 	if (vm->pending.set)

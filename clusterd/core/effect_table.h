@@ -126,6 +126,7 @@ CORE_EFFECT(DISK_TELL, "disk-tell")
 /*
  * vm, disk, flag AGAIN: its file at the volume's owner becomes a copy of the disk that the state names: the same one of VM
  * core_vm.from, or the one that moves (vm/disk_move.c).  DONE: values[0] = its size.  FAILED: it is not there, or was before.
+ * For a clone, the layer is core_clone_layer() and the node core_clone_node().
  * Flag FRESH: it only becomes as large, and is all zeros.  Flag FORCE: FAILED when nothing is there that was made before
  */
 CORE_EFFECT(DISK_COPY, "disk-copy")

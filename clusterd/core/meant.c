@@ -10,7 +10,7 @@
  *
  *   node confirm-dead, remove, fence, leave   the node's incarnation
  *   vm delete, clone, move-disk, disk grow, limit, remove  the VM's UUID
- *   vm checkpoint apply, delete; vm claim     the VM's UUID
+ *   vm checkpoint apply, delete, set; vm claim  the VM's UUID
  *
  * All other commands (start, stop, migrate, pause, resume) act on whatever has the name.  Nothing
  * is lost by that, and the next command undoes it.
@@ -41,6 +41,7 @@ static int means(uint8_t kind)
 	case CORE_CMD_VM_CLONE:
 	case CORE_CMD_CHECKPOINT_APPLY:
 	case CORE_CMD_CHECKPOINT_DELETE:
+	case CORE_CMD_CHECKPOINT_SET:
 	case CORE_CMD_VM_WHOLE:
 	case CORE_CMD_VM_LEAVE:
 	case CORE_CMD_VM_CLAIM:

@@ -485,7 +485,7 @@ static inline struct core_vm_config *core_pending_hardware(const struct core_pen
 }
 
 /* capacity/pools.h */
-enum core_pool { CORE_POOL_DISKS, CORE_POOL_NETS, CORE_POOL_LAYERS, CORE_POOL_PENDING, CORE_POOLS };
+enum core_pool { CORE_POOL_DISKS, CORE_POOL_NETS, CORE_POOL_LAYERS, CORE_POOL_PENDING, CORE_POOL_DESCRIPTIONS, CORE_POOLS };
 
 /* The vmm's number of a disk.  Slots are followed by the UEFI variables and the CD drives; bays follow the other disks. */
 static inline int core_disk_number(const struct core_vm_config *c, uint8_t index)
@@ -550,6 +550,7 @@ struct core_vm {
 	bool again;    /* CREATING: the outcome of the last try is not known */
 	bool adopt;    /* CREATING: disks that are there already are its own */
 	uint16_t from; /* CREATING: its disks are copies of those of VM from - 1; 0: they are new */
+	bool from_running; /* CREATING: ... as of a temporary checkpoint (vm/clone.c); from CORE_LEVEL_R5 on */
 	core_nodes copies; /* nodes where a process of this VM may exist.  No start while any is set */
 	core_nodes lapsed; /* nodes whose incarnation ended, by proof, since it ran last: a lease that they left may be
 			      broken; from CORE_LEVEL_R2 on */

@@ -10,6 +10,8 @@
 #include "clusterd/core/vm/machine_type.h"
 #include "clusterd/core/service/services.h"
 #include "clusterd/core/tolerance/tolerance.h"
+#include "clusterd/core/vm/checkpoint_description.h"
+#include "clusterd/core/vm/clone_source.h"
 #include "clusterd/core/vm/processor.h"
 #include "clusterd/core/vm/settings/pending.h"
 #include "clusterd/core/vm/settings/tagged.h"
@@ -272,6 +274,8 @@ static void code_machine(struct coder *c, struct core_vm *vm, uint32_t level)
 	core_boot_seen_code(c, &vm->boot.seen);
 	code_bool(c, &vm->boot.resetting);
 	code_bool(c, &vm->drill);
+	code_bool(c, &vm->from_running);
+	core_descriptions_code(c, &vm->layers);
 }
 
 static void code_the_vm(struct coder *c, struct core_vm *vm, uint32_t level)
@@ -634,7 +638,7 @@ static bool state_sound(const struct core_state *st)
 	for (i = 0; i < st->vm_count; i++) {
 		const struct core_vm *vm = &st->vms[i];
 
-		if (vm->state != CORE_VM_UNUSED && (vm->from > st->vm_count || !core_layers_sound(&vm->layers) ||
+		if (vm->state != CORE_VM_UNUSED && (vm->from > st->vm_count || !core_clone_source_fits(st, vm) || !core_layers_sound(&vm->layers) ||
 						    (vm->op.step == CORE_STEP_UNPLUG && vm->op.disk >= vm->config.disk_count)))
 			return false;
 		if (vm->state != CORE_VM_UNUSED && vm->op.step > CORE_STEP_RENAME &&

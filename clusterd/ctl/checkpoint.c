@@ -5,6 +5,8 @@
 
 #include "clusterd/ctl/ctl.h"
 #include "clusterd/ctl/moved.h"
+#include "clusterd/ctl/table.h"
+#include "common/cl_text.h"
 
 int ctl_vm_checkpoint(struct ctl *ctl)
 {
@@ -16,12 +18,30 @@ int ctl_vm_checkpoint(struct ctl *ctl)
 			return CTL_USAGE;
 	if (ctl->limit && strcmp(ctl->limit, "0") != 0 && ctl_limit_get(ctl, &mbps) != CTL_OK)
 		return CTL_USAGE;
-	request = json_pack("{s:s s:s s:s*}", "do", ctl->cmd->request, "name", ctl->argv[0], "checkpoint", ctl->argc > 1 ? ctl->argv[1] : NULL);
+	if (ctl->description && !cl_utf8_valid(ctl->description))
+		return ctl_usage_error(ctl, "--description is not UTF-8 text");
+	if (!ctl->description && strcmp(ctl->cmd->request, "vm-checkpoint-set") == 0)
+		return ctl_usage_error(ctl, "--description is missing");
+	request = json_pack("{s:s s:s s:s* s:s*}", "do", ctl->cmd->request, "name", ctl->argv[0], "checkpoint", ctl->argc > 1 ? ctl->argv[1] : NULL,
+			    "description", ctl->description);
 	if (ctl->limit)
 		json_object_set_new(request, "mbps", json_integer(mbps));
 	ctl_request_flag(request, "with_settings", ctl->with_settings);
 	ctl_request_flag(request, "with_memory", ctl->with_memory);
 	return ctl->plan ? ctl_plan(ctl, request) : ctl_change(ctl, request);
+}
+
+static void description_print(const char *description, int indent)
+{
+	char text[CORE_DESCRIPTION_MAX], clean[CORE_DESCRIPTION_MAX], *rest = text;
+
+	snprintf(text, sizeof(text), "%s", description);
+	while (rest && rest[0]) {
+		const char *next = strsep(&rest, "\n");
+
+		ctl_clean_text(clean, sizeof(clean), next);
+		printf("%*s%s\n", next[0] ? indent : 0, "", next[0] ? clean : "");
+	}
 }
 
 static void line(const json_t *list, const char *name, const char *now, unsigned depth)
@@ -37,6 +57,7 @@ static void line(const json_t *list, const char *name, const char *now, unsigned
 		printf("%s  %*s%s%s%s\n", ctl_time(c, "ts_ms", "-", date), (int)(2 * depth), "", ctl_text(c, "name"),
 		       json_is_true(json_object_get(c, "memory")) ? " (with memory)" : "",
 		       strcmp(ctl_text(c, "name"), now) == 0 ? "  <- parent of the current state" : "");
+		description_print(ctl_text(c, "description"), (int)(strlen(ctl_time(c, "ts_ms", "-", date)) + 2 * depth + 4));
 		line(list, ctl_text(c, "name"), now, depth + 1);
 	}
 }

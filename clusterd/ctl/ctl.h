@@ -51,6 +51,7 @@ struct ctl {
 	bool json, no_wait, force, drain, failback, live, quick, follow, tty, plan, raise;
 	bool no_display, revert;
 	const char *format, *map, *allow;
+	const char *description; /* of a checkpoint */
 	bool import, keep_disks, paths, kill, http, watch, resume, display, full, facts, with_memory, with_settings, pass_through;
 	bool shutdown, keep_out, unfence;
 	bool adapt, without_memory;

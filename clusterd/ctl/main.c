@@ -109,6 +109,7 @@ static const struct {
 	SCOPED_FLAG("adapt", adapt),
 	SCOPED_FLAG("anonymous", anonymous),
 	SCOPED_TEXT("deadline", deadline),
+	SCOPED_TEXT("description", description),
 	SCOPED_FLAG("disruptive", disruptive),
 	SCOPED_TEXT("idle-volumes", idle_volumes),
 	SCOPED_TEXT("network", network),
@@ -207,7 +208,7 @@ static void options_make(struct option *out, const struct ctl_command *cmd)
 		out[n++] = other_options[i];
 	for (unsigned i = 0; i < CL_ARRAY_LEN(plain_options); i++)
 		if (plain_options[i].scoped &&
-		    (!cmd || (policy && !strcmp(plain_options[i].name, "tags")) || cmd->run == ctl_protect || !ctl_usage_names(cmd->usage, plain_options[i].name)))
+		    (!cmd || (policy && (!strcmp(plain_options[i].name, "tags") || !strcmp(plain_options[i].name, "description"))) || cmd->run == ctl_protect || !ctl_usage_names(cmd->usage, plain_options[i].name)))
 			continue;
 		else if (!policy || (strcmp(plain_options[i].name, "drain") != 0 &&
 				strcmp(plain_options[i].name, "failback") != 0 &&

@@ -14,7 +14,7 @@
 #include "clusterd/system/paths.h"
 #include "common/cl_cleanup.h"
 
-#define LINE_BYTES 65536u
+#define LINE_BYTES 131072u
 
 int ctl_transfer_read(int fd, void *out, size_t len_bytes, int timeout_ms)
 {

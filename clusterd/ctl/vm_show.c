@@ -14,7 +14,7 @@ struct sheet {
 	const json_t *vm;
 	const char *group; /* printed before the next row */
 	bool defaults;
-	char text[2048]; /* the row's value so far */
+	char text[CORE_DESCRIPTION_MAX]; /* the row's value so far */
 };
 
 static void __attribute__((format(printf, 2, 3))) add(struct sheet *s, const char *format, ...)
@@ -240,6 +240,7 @@ static void checkpoint_rows(struct sheet *s)
 		    strcmp(name, ctl_text(s->vm, "checkpoint")) ? ""
 								: " (parent of the current state)");
 		row(s, "Checkpoint");
+		text_row(s, "  Description", json_array_get(list, i), "description");
 	}
 	text_row(s, "Merge", json_object_get(s->vm, "merge"), "text");
 }

@@ -95,6 +95,7 @@ struct cd_effect {
 	char copy_vm[CL_NAME_MAX]; /* DISK_COPY of a clone: the source */
 	char copy_map_volume[CL_NAME_MAX], copy_map[CORE_PATH_MAX]; /* the source's change map, or "" */
 	char copy_volume[CL_NAME_MAX], copy_path[CORE_PATH_MAX]; /* DISK_COPY: from where */
+	bool copy_is_written; /* that file holds a running VM's UEFI variables, and has no overlays */
 	uint32_t layers[CORE_LAYERS_MAX]; /* numbers of the files that a disk is made of, from the one that is written; DISK_COPY: of that one */
 	uint32_t layer_parents[CORE_LAYERS_MAX]; /* of each of layer_files, the file below */
 	uint32_t layer_files[CORE_LAYERS_MAX]; /* numbers of all files that the log knows, of other branches too */

@@ -95,6 +95,15 @@ static int same(int a, int b, uint64_t size)
 	return 1;
 }
 
+/* 0 if the source still equals its copy, which then is of one instant; -EAGAIN if the guest has written meanwhile. */
+static int unchanged(int from, int to, uint64_t size)
+{
+	int rc = posix_fadvise(from, 0, 0, POSIX_FADV_DONTNEED);
+
+	rc = rc ? -rc : same(from, to, size);
+	return rc > 0 ? 0 : rc < 0 ? rc : -EAGAIN;
+}
+
 /* A file of that name is there: 0 if an earlier try has made it. */
 static int there(const struct cd_effect *fx, int from, int folder, const char *name, uint64_t size)
 {
@@ -218,8 +227,10 @@ static int copy(const struct cd_effect *fx, const char *source, const char *targ
 			return cd_new_file_check(fx, fx->volume, target);
 		return there(fx, from, folder, name, *ret_size);
 	}
-	to = openat(folder, part, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC | O_NOFOLLOW, 0600);
+	to = openat(folder, part, O_RDWR | O_CREAT | O_TRUNC | O_CLOEXEC | O_NOFOLLOW, 0600);
 	rc = to < 0 ? -errno : cd_effect_copy_fill(fx, from, to, *ret_size);
+	if (rc == 0 && fx->copy_is_written)
+		rc = unchanged(from, to, *ret_size);
 	if (rc == 0)
 		rc = layers_add(fx, part);
 	if (rc == 0 && !fresh && fx->effect.flags & CORE_FLAG_EVERY && fx->effect.term & CORE_LAYER_QCOW2) {

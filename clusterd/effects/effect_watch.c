@@ -110,9 +110,12 @@ void cd_effect_watch(struct cd *cd, struct cd_effect *fx)
 	struct query *q;
 
 	atomic_store(&fx->interrupted, cancel);
+	if (cancel &&
+	    kind == CORE_FX_DISK_COPY) /* ends as one that is no longer wanted, with FAILED */
+		atomic_store(&fx->cancelled, true);
 	if (fx->merge.page && !atomic_load(&fx->cancelled))
 		merge_report(cd, fx);
-	if (kind == CORE_FX_DISK_MERGE || kind == CORE_FX_VM_MERGE)
+	if (kind == CORE_FX_DISK_MERGE || kind == CORE_FX_VM_MERGE || kind == CORE_FX_DISK_COPY)
 		return; /* their threads read the flag */
 	if (!cancel && (!task || task->parts > 1 || kind == CORE_FX_VM_SAVE))
 		return;

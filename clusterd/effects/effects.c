@@ -13,6 +13,7 @@
 #include "clusterd/core/node/loss.h"
 #include "clusterd/core/timing.h"
 #include "clusterd/core/tolerance/tolerance.h"
+#include "clusterd/core/vm/clone_source.h"
 #include "clusterd/core/vm/machine_type.h"
 #include "clusterd/core/vm/moves.h"
 #include "clusterd/core/vm/settings/platform.h"
@@ -136,7 +137,8 @@ static void shares_copy(const struct core_state *st, const struct core_vm_config
 			core_share_view(st, &c->disks[i], &fx->shares[i]);
 }
 
-static void layers_copy(const struct core_layers *l, struct cd_effect *fx)
+/* top: the layer whose chain the effect works on. */
+static void layers_copy(const struct core_layers *l, uint8_t top, struct cd_effect *fx)
 {
 	fx->layer_count = 0;
 	fx->layer_last = l->last;
@@ -144,7 +146,7 @@ static void layers_copy(const struct core_layers *l, struct cd_effect *fx)
 		fx->layer_files[i] = i < l->count ? l->list[i].file : 0;
 		fx->layer_parents[i] = i < l->count && l->list[i].below ? l->list[core_layer_below(l, i)].file : 0;
 	}
-	for (uint8_t at = l->current; l->count && at < CORE_LAYERS_MAX && fx->layer_count < CORE_LAYERS_MAX; at = core_layer_below(l, at))
+	for (uint8_t at = top; l->count && at < CORE_LAYERS_MAX && fx->layer_count < CORE_LAYERS_MAX; at = core_layer_below(l, at))
 		fx->layers[fx->layer_count++] = l->list[at].file;
 }
 
@@ -171,7 +173,8 @@ static void source_copy(const struct core_state *st, const struct core_effect *e
 	fx->link_file = fx->layers[0];
 	fx->layer_count = 0;
 	if (vm->from && core_disk_layered(disk))
-		layers_copy(&st->vms[vm->from - 1].layers, fx);
+		layers_copy(&st->vms[vm->from - 1].layers, core_clone_layer(st, vm), fx);
+	fx->copy_is_written = vm->from_running && !core_disk_layered(disk) && !disk->readonly;
 }
 
 static void lease_copy(const struct core_state *st, const struct core_volume *volume, struct cd_effect *fx)
@@ -275,7 +278,7 @@ static void effect_copy(struct cd *cd, struct cd_effect *fx)
 		fx->cpu = st->vms[e->vm].cpu;
 		fx->numa_guest = cd_numa_guest_of(&st->vms[e->vm]);
 		fx->hyperv = st->vms[e->vm].hyperv;
-		layers_copy(&st->vms[e->vm].layers, fx);
+		layers_copy(&st->vms[e->vm].layers, st->vms[e->vm].layers.current, fx);
 		for (uint8_t i = 0; i < st->vms[e->vm].config.disk_count; i++)
 			fx->disk_formatted[i] = core_disk_is_formatted(&st->vms[e->vm], &st->vms[e->vm].config.disks[i]);
 		fx->generation_now = st->vms[e->vm].generation;

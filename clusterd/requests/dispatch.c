@@ -16,7 +16,9 @@
 #include "clusterd/access/tokens.h"
 #include "clusterd/admission/admission.h"
 #include "clusterd/config/durations.h"
+#include "clusterd/config/field_json.h"
 #include "clusterd/config/settings_json.h"
+#include "clusterd/core/vm/checkpoint_description.h"
 #include "clusterd/files/files.h"
 #include "clusterd/requests/access/access_requests.h"
 #include "clusterd/requests/protect/nbd_export.h"
@@ -59,6 +61,27 @@ static bool merge_limit_check(struct cd *cd, struct cd_ipc_call *call, const jso
 	else if (limit_get(request, "mbps") > CORE_MBPS_MAX)
 		cd_ipc_reply_error(call, EINVAL, "rate limit of %lld MB/s: allowed are 1 to %u, or 0 for no limit",
 				   json_integer_value(json_object_get(request, "mbps")), CORE_MBPS_MAX);
+	else
+		return true;
+	return false;
+}
+
+/* As in a VM's description, CR LF becomes LF.  False: the error was sent. */
+static bool description_read(struct cd *cd, struct cd_ipc_call *call, const json_t *request, struct core_command *cmd)
+{
+	const char *text = cd_field_text(request, "description");
+	const bool sets = cmd->kind == CORE_CMD_CHECKPOINT_SET;
+
+	if ((text[0] || sets) && !cd_request_level(cd, call, CORE_LEVEL_R5, "a checkpoint's description needs"))
+		return false;
+	if (sets && !cd_request_name(call, request, "checkpoint"))
+		return false;
+	if (sets && !json_object_get(request, "description"))
+		cd_ipc_reply_error(call, EINVAL, "description: missing; an empty text deletes the description");
+	else if (!cd_prose_copy(text, cmd->description, sizeof(cmd->description)))
+		cd_ipc_reply_error(call, EINVAL, "description: %zu bytes; allowed: up to %u", strlen(text), CORE_DESCRIPTION_MAX - 1);
+	else if (!core_description_valid(cmd->description))
+		cd_ipc_reply_error(call, EINVAL, "description: has a control character; allowed: printable UTF-8 text, newlines and tabs");
 	else
 		return true;
 	return false;
@@ -152,6 +175,10 @@ static void change(struct cd *cd, struct cd_ipc_call *call, const json_t *reques
 	if (!node_flags_check(cd, call, request) || !uuid_check(cd, call, request))
 		return;
 	cmd = cd_request_command(kind);
+	if (!description_read(cd, call, request, cmd)) {
+		free(cmd);
+		return;
+	}
 	copy(cmd->name, sizeof(cmd->name), kind == CORE_CMD_NODE_LEAVE ? cd->self->name : name);
 	copy(cmd->target, sizeof(cmd->target), target);
 	copy(cmd->text, sizeof(cmd->text), cd_field_text(request, kind == CORE_CMD_VOLUME_MODE ? "mode" : "who"));

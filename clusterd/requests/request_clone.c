@@ -73,6 +73,11 @@ void cd_request_vm_clone(struct cd *cd, struct cd_ipc_call *call, const json_t *
 		cd_ipc_reply_error(call, CL_REASON_LEVEL_TOO_LOW, "a linked clone needs functional level 9: clusterctl cluster level --raise");
 		return;
 	}
+	if (!linked && from->state == CORE_VM_RUNNING && cd_state(cd)->level < CORE_LEVEL_R5) {
+		cd_ipc_reply_error(call, CL_REASON_LEVEL_TOO_LOW | EBUSY,
+				   "VM %s is running: stop the VM, or raise the functional level to 11: clusterctl cluster level --raise", name);
+		return;
+	}
 	cmd = cd_request_command(CORE_CMD_VM_CLONE);
 	snprintf(cmd->name, sizeof(cmd->name), "%s", name);
 	snprintf(cmd->vm.name, sizeof(cmd->vm.name), "%s", to);

@@ -264,6 +264,18 @@ static void move_steps(const struct ask *ask, const struct core_disk *disk, json
 		room_warn(ask, steps, ask->cmd.volume_names[0], disk->size_bytes);
 }
 
+static bool clones_live(const struct ask *ask)
+{
+	return ask->cmd.kind == CORE_CMD_VM_CLONE && core_vm_runs(&ask->before, core_vm_find(&ask->before, ask->cmd.name, NULL));
+}
+
+static void live_clone_steps(const struct ask *ask, json_t *steps)
+{
+	step_add(steps, "%s", "the VM keeps running, and gets a temporary checkpoint; a guest agent freezes the file systems for that moment");
+	step_add(steps, "the disks are copied to VM %s as of that checkpoint", ask->cmd.vm.name);
+	step_add(steps, "%s", "the temporary checkpoint is merged; until then, the guest's writes take additional space on the VM's volumes");
+}
+
 static void medium_step(const struct core_vm *before, const struct core_vm *after, const struct core_disk *disk, json_t *steps)
 {
 	uint8_t bit = core_media_bit(disk->role);
@@ -308,6 +320,8 @@ static json_t *vm_set_json(const struct ask *ask)
 		limits_step(&vm->config.disks[gone], &after->config.disks[gone], steps);
 	else if (ask->cmd.kind == CORE_CMD_CHECKPOINT_CREATE)
 		step_add(steps, "%s", "each disk gets an overlay as large as the disk");
+	else if (ask->cmd.kind == CORE_CMD_VM_CLONE)
+		live_clone_steps(ask, steps);
 	else if (ask->cmd.kind == CORE_CMD_CHECKPOINT_APPLY)
 		step_add(steps, "the disks revert to checkpoint %s; data written since the last checkpoint is LOST", ask->cmd.target);
 	else if (ask->cmd.kind == CORE_CMD_CHECKPOINT_DELETE)
@@ -349,7 +363,7 @@ static void plan_done(struct cd_job *job)
 		json_array_append_new(items, grow_json(ask));
 	if (ask->command && ask->cmd.kind == CORE_CMD_SERVICE_SET && !set_is_planned(ask, plan))
 		json_array_append_new(items, set_json(ask));
-	if (ask->command && sets(ask->cmd.kind))
+	if (ask->command && (sets(ask->cmd.kind) || clones_live(ask)))
 		json_array_append_new(items, vm_set_json(ask));
 	if (ask->command && ask->cmd.kind == CORE_CMD_CHECKPOINT_DELETE)
 		cd_merge_space_plan_add(json_array_get(items, json_array_size(items) - 1), ask->cd, &ask->before, &ask->space);

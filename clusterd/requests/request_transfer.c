@@ -16,7 +16,7 @@
 #include "clusterd/system/node_file.h"
 #include "common/cl_cleanup.h"
 
-#define ENTRY_BYTES 16384u
+#define ENTRY_BYTES (LOG_ENTRY_MAX - 512u) /* the destination adds the user's name and its own paths */
 
 /* The numbers of each disk's files, the active overlay's first. */
 static json_t *layer_files(const struct core_layers *l)

@@ -253,8 +253,10 @@ CD_CHANGE("vm-disk-grow", CORE_CMD_DISK_GROW, "name:s disk:s size:i plan:b", ctl
 	  "vm disk grow NAME DISK SIZE [--plan]")
 CD_CHANGE("vm-disk-limit", CORE_CMD_DISK_LIMIT, "name:s disk:s iops:i mbps:i plan:b", ctl_vm_disk_limit,
 	  "vm disk limit NAME DISK [--iops N] [--mbps N] [--plan]")
-CD_CHANGE("vm-checkpoint-create", CORE_CMD_CHECKPOINT_CREATE, "name:s checkpoint:s with_memory:b plan:b", ctl_vm_checkpoint,
-	  "vm checkpoint create NAME [CHECKPOINT] [--with-memory] [--plan]")
+CD_CHANGE("vm-checkpoint-create", CORE_CMD_CHECKPOINT_CREATE, "name:s checkpoint:s description:s with_memory:b plan:b", ctl_vm_checkpoint,
+	  "vm checkpoint create NAME [CHECKPOINT] [--description TEXT] [--with-memory] [--plan]")
+CD_CHANGE("vm-checkpoint-set", CORE_CMD_CHECKPOINT_SET, "name:s uuid:s checkpoint:s description:s", ctl_vm_checkpoint,
+	  "vm checkpoint set NAME CHECKPOINT --description TEXT")
 CD_CHANGE("vm-checkpoint-apply", CORE_CMD_CHECKPOINT_APPLY, "name:s uuid:s checkpoint:s with_settings:b plan:b", ctl_vm_checkpoint,
 	  "vm checkpoint apply NAME CHECKPOINT [--with-settings] [--plan]")
 CD_CHANGE("vm-checkpoint-delete", CORE_CMD_CHECKPOINT_DELETE, "name:s uuid:s checkpoint:s mbps:i plan:b", ctl_vm_checkpoint,

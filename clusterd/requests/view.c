@@ -41,6 +41,7 @@
 #include "clusterd/core/volume/space.h"
 #include "clusterd/core/vm/disk_size.h"
 #include "clusterd/core/explain/text.h"
+#include "clusterd/core/vm/checkpoint_description.h"
 #include "clusterd/requests/tolerance_view.h"
 
 /* "" -> null */
@@ -251,9 +252,9 @@ static json_t *vm_checkpoints(const struct core_layers *l)
 
 	for (uint8_t i = 0; i < l->count; i++)
 		if (l->list[i].name[0])
-			json_array_append_new(list, json_pack("{s:s s:s s:I s:b s:b}", "name", l->list[i].name, "on", checkpoint_below(l, i), "ts_ms",
+			json_array_append_new(list, json_pack("{s:s s:s s:I s:b s:b s:s}", "name", l->list[i].name, "on", checkpoint_below(l, i), "ts_ms",
 							      (json_int_t)l->list[i].wall_ms, "memory", l->list[i].memory != 0,
-							      "settings", l->list[i].settings_bytes != 0));
+							      "settings", l->list[i].settings_bytes != 0, "description", core_description_of(l, i)));
 	return list;
 }
 

@@ -66,7 +66,7 @@ TYPE("Reservation", "key:s type:i access:none|read|write waits_for:s")
 TYPE("Disk", "@disk reservation?:Reservation volume?:~s nvram?:b cdrom?:b first?:b serial?:s virtual_size?:i grows_to?:i moves_to?:Location")
 TYPE("BootKey", "database:db|dbx|KEK sha256:s subject:s")
 TYPE("Pending", "@vm @policy nets?:[]Nic cdrom?:s seed?:s firmware?:bios|uefi")
-TYPE("Checkpoint", "name:s on:s ts_ms:i memory:b settings:b")
+TYPE("Checkpoint", "name:s on:s ts_ms:i memory:b settings:b description:s")
 TYPE("Layers", "files:[]i chain:[]i qcow2?:[]i busy:b")
 TYPE("Merge", "state:running|waiting|cancelling|cancelled|failed mbps:i text:s disk?:i total?:i"
      " left?:i rate?:i")
@@ -180,7 +180,7 @@ TYPE("ConfigCluster", "name?:s uuid?:s level?:i settings?:ClusterSettings")
 TYPE("ConfigNode", "name:s id?:i address?:s vm_address?:s")
 TYPE("ConfigVolume", "name:s lun:s uuid?:s size?:i pass_through?:b")
 TYPE("ConfigDisk", "@disk volume:s nvram?:b cdrom?:b first?:b id?:i created?:b")
-TYPE("ConfigLayer", "file:i qcow2?:b below:i checkpoint?:s ts_ms?:i current?:b")
+TYPE("ConfigLayer", "file:i qcow2?:b below:i checkpoint?:s description?:s ts_ms?:i current?:b")
 TYPE("ConfigVm", "name:s uuid?:s @vm disks?:[]ConfigDisk nets?:[]Nic policy?:Policy"
      " layers?:[]ConfigLayer")
 TYPE("ConfigFenceDevice", "name:s agent:s parameters?:s level?:i off_ms?:i delay_ms?:i"

@@ -50,7 +50,7 @@ operations: operations-stage
 
 EXTRA_DIST += %D%/two_sites.py %D%/sites
 
-EXTRA_DIST += %D%/interrupts.py %D%/guest_os.py %D%/machine_types.py %D%/limits.py %D%/many_volumes.py
+EXTRA_DIST += %D%/clones.py %D%/interrupts.py %D%/guest_os.py %D%/machine_types.py %D%/limits.py %D%/many_volumes.py
 .PHONY: operations-limits
 operations-limits: operations-stage csvtool
 	$(srcdir)/%D%/limits.py $(STAGE) checkpoints 8

@@ -253,6 +253,17 @@ def image_path(c):
     return f"{HOME}/{c.step.new}.{FORMATS[c.step.format][0]}"
 
 
+def clone_cleanup(c):
+    """Whatever the result, the temporary checkpoint of a running source is merged."""
+    def complaint():
+        c.runner.settle(False)
+        files = c.runner.listed(c.step.vm)["layers"]["files"]
+        allowed = len(c.vm.checkpoints) + 1 if c.vm.checkpoints else 0
+        return len(files) > allowed and f"the source has the files {files}; allowed: {allowed}"
+    if c.vm.running and not c.vm.branched and not c.runner.holding:
+        wait_until(c.cluster.patience_s, "leftover", complaint)
+
+
 def link_prepare(c):
     """The template is a full clone that lasts for this step."""
     c.cluster.must(c.client, "vm", "clone", c.step.vm, TEMPLATE, "--volume", c.step.volume)
@@ -413,9 +424,10 @@ OPERATIONS = {
         lambda c: c.vm.checkpoints.pop(c.step.checkpoint),
         may_refuse=lambda c: c.step.checkpoint == TEMPLATE and is_sealed(c)),
     "clone": Operation(
-        4, "stopped", lambda dice, _: dice.new_vm(),
+        4, "any", lambda dice, _: dice.new_vm(),
         lambda c: ["vm", "clone", c.step.vm, c.step.new, "--volume", c.step.volume],
-        lambda c: c.model.vms.update({c.step.new: Vm(c.vm.contents, c.vm.formats)})),
+        lambda c: c.model.vms.update({c.step.new: Vm(c.vm.contents, c.vm.formats)}),
+        may_refuse=lambda c: c.vm.running and has_vhd(c), cleanup=clone_cleanup),
     "link": Operation(
         3, "stopped", lambda dice, _: dice.new_vm(),
         lambda c: ["vm", "clone", TEMPLATE, c.step.new, "--linked"],

@@ -6,6 +6,7 @@ import signal
 import subprocess
 import sys
 
+import clones
 import guest_os
 import interrupts
 import machine_types
@@ -289,7 +290,8 @@ def main():
                       cloud_init_of_a_clone,
                       set_takes_devices, pending_cd, pending_seed, cancel_new_files,
                       paused_migration_and_deadline, https, bad_input, cancel_and_restart,
-                      *interrupts.CHECKS, *machine_types.CHECKS, *guest_os.CHECKS):
+                      *interrupts.CHECKS, *machine_types.CHECKS, *guest_os.CHECKS,
+                      *clones.CHECKS):
             check(c)
             print(f"ok {check.__name__}")
         print(c.shell(c.nodes[0], "clusterctl task list"))

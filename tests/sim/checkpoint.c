@@ -10,10 +10,13 @@
  *        resumes a cancelled merge
  *   I33  also: a file that was there before a checkpoint wanted its name is never deleted
  *   I33  also: the log never calls an overlay formatted that is still blank, for which a start would be refused
+ *   I29  also: the clone of a running VM reads no file that the guest can write, and gets the disk as it was at one moment after the
+ *        command; no merge changes those files meanwhile
  *   I37  a guest that wakes with a checkpoint's memory finds the disk that it had when that was saved
  */
 #include "tests/sim/sim.h"
 #include "clusterd/core/internal.h"
+#include "clusterd/core/vm/clone_source.h"
 #include "tests/sim/redirect.h"
 
 #include <errno.h>
@@ -53,6 +56,8 @@ static struct {
 		uint32_t last;	    /* the last layer that became the current one */
 		uint64_t switched;  /* generation + 1 of the vmm that has the layer of the switch under way */
 		uint64_t merger;    /* generation + 1 of the vmm that has merged an active overlay */
+		bool cloned;		 /* a clone of the running VM is in progress */
+		struct blocks at_clone;	 /* its disk when that clone began */
 		struct core_merge asked; /* at the last commit */
 		uint8_t named;		 /* checkpoints at the last commit */
 		uint32_t kept_count;
@@ -159,6 +164,20 @@ static bool command_choose(const struct core_vm *vm, struct core_command *cmd)
 	return vm->state == CORE_VM_STOPPED;
 }
 
+/* In one of three worlds, running VMs are cloned.  Some clones are cancelled, and stopped VMs are deleted to free their names. */
+static bool clone_choose(const struct core_state *st, const struct core_vm *vm, struct core_command *cmd)
+{
+	if (st->level < CORE_LEVEL_R5 || sim.plan.world_seed / 16 % 3 != 2 || sim_below_now(19) >= 7)
+		return false;
+	if (vm->state == CORE_VM_RUNNING)
+		return sim_edit_clone(st, vm, cmd);
+	if ((vm->state != CORE_VM_CREATING && (vm->state != CORE_VM_STOPPED || vm->node)) || vm->policy.manager == CORE_MANAGER_PACEMAKER)
+		return false;
+	cmd->kind = CORE_CMD_VM_DELETE;
+	sim.vm_gone[sim_vm_of(vm->config.name)] = true;
+	return true;
+}
+
 /* A merge is over too soon for the operator's usual pace, so one in three is cancelled at once. */
 static void merges_cancel(uint8_t node, struct core_command *cmd)
 {
@@ -190,7 +209,7 @@ void sim_checkpoint_operate(uint8_t node)
 			guest_writes(i);
 	vm = &st->vms[sim_below_now(st->vm_count)];
 	memset(&cmd, 0, offsetof(struct core_command, report));
-	if (vm->state == CORE_VM_UNUSED || !command_choose(vm, &cmd))
+	if (vm->state == CORE_VM_UNUSED || (!clone_choose(st, vm, &cmd) && !command_choose(vm, &cmd)))
 		return;
 	if (vm->policy.manager == CORE_MANAGER_PACEMAKER && (cmd.kind == CORE_CMD_VM_START || cmd.kind == CORE_CMD_VM_STOP || cmd.kind == CORE_CMD_VM_MIGRATE))
 		return; /* policy.c decides that */
@@ -199,6 +218,8 @@ void sim_checkpoint_operate(uint8_t node)
 		cmd.kind = CORE_CMD_TASK;
 		cmd.task.id = vm->op.job;
 	}
+	if (st->level >= CORE_LEVEL_R5 && cmd.kind == CORE_CMD_CHECKPOINT_CREATE) /* for the comparison of snapshots */
+		memset(cmd.description, 'a' + (int)(sim.now % 26), sim.now % 300);
 	core_str_copy(cmd.name, sizeof(cmd.name), vm->config.name);
 	core_command_mean(st, &cmd);
 	sim_command(node, PLAN_ACT_NONE, 0, false, &cmd);
@@ -211,6 +232,44 @@ static void new_disk(int vm, const struct blocks *data)
 	memset(&g.vms[vm], 0, sizeof(g.vms[vm]));
 	g.vms[vm].there[0] = true;
 	g.vms[vm].files[0] = g.vms[vm].disk = *data;
+}
+
+/* What the files of the layer and those below it are together. */
+static struct blocks read_all(int vm, const struct core_layers *l, uint8_t at)
+{
+	struct blocks all = { { 0 } };
+
+	for (;; at = core_layer_below(l, at)) {
+		uint32_t file = l->count ? l->list[at].file % FILES : 0;
+
+		if (!g.vms[vm].there[file])
+			sim_fail("I33: a disk of v%d needs file %u, which is not there", vm, file);
+		for (unsigned b = 0; b < BLOCKS; b++)
+			all.stamp[b] = all.stamp[b] ? all.stamp[b] : g.vms[vm].files[file].stamp[b];
+		if (!l->count || core_layer_below(l, at) >= l->count)
+			return all;
+	}
+}
+
+/* Stamps only grow while a clone blocks `apply`. */
+static struct blocks live_clone_read(const struct core_state *st, const struct core_vm *clone)
+{
+	const struct core_vm *source = &st->vms[clone->from - 1];
+	const struct core_layers *l = &source->layers;
+	const uint8_t top = core_clone_layer(st, clone);
+	const int of = sim_vm_of(source->config.name);
+	struct blocks found;
+
+	if (top >= l->count)
+		sim_fail("I29: v%d is cloned without its temporary checkpoint", of);
+	for (uint8_t at = top; at < l->count; at = core_layer_below(l, at))
+		if (can_write(of) && l->list[at].file % FILES == g.vms[of].writes)
+			sim_fail("I29: file %u of v%d is cloned while the guest writes to it", g.vms[of].writes, of);
+	found = read_all(of, l, top < l->count ? top : 0);
+	for (unsigned b = 0; b < BLOCKS; b++)
+		if (found.stamp[b] < g.vms[of].at_clone.stamp[b])
+			sim_fail("I29: the clone of v%d lacks a write from before the command", of);
+	return found;
 }
 
 uint16_t sim_layer_do(uint8_t node, const struct sim_run *run)
@@ -253,26 +312,13 @@ uint16_t sim_layer_do(uint8_t node, const struct sim_run *run)
 		/* An operator has removed what a failed deletion left under this name. */
 		for (unsigned b = 0; b < BLOCKS; b++)
 			empty.stamp[b] = ++g.stamp;
+		if (from && st->vms[fx->vm].from_running) {
+			empty = live_clone_read(st, &st->vms[fx->vm]);
+			from = 0;
+		}
 		new_disk(vm, from ? &g.vms[sim_vm_of(st->vms[from - 1].config.name)].disk : &empty);
 	}
 	return 0;
-}
-
-/* What the files of the layer and those below it are together. */
-static struct blocks read_all(int vm, const struct core_layers *l, uint8_t at)
-{
-	struct blocks all = { { 0 } };
-
-	for (;; at = core_layer_below(l, at)) {
-		uint32_t file = l->count ? l->list[at].file % FILES : 0;
-
-		if (!g.vms[vm].there[file])
-			sim_fail("I33: a disk of v%d needs file %u, which is not there", vm, file);
-		for (unsigned b = 0; b < BLOCKS; b++)
-			all.stamp[b] = all.stamp[b] ? all.stamp[b] : g.vms[vm].files[file].stamp[b];
-		if (!l->count || core_layer_below(l, at) >= l->count)
-			return all;
-	}
 }
 
 static void writes_to(int of, uint32_t file)
@@ -465,6 +511,17 @@ static void steering_check(int of, const struct core_vm *vm)
 		sim_fail("I34: the cancelled merge of v%d continues without a command", of);
 }
 
+static void clone_check(int of, const struct core_state *st, const struct core_vm *vm)
+{
+	const bool cloned = core_live_clone_of(st, vm);
+
+	if (cloned && !g.vms[of].cloned)
+		g.vms[of].at_clone = g.vms[of].disk;
+	g.vms[of].cloned = cloned;
+	if (cloned && vm->op.step == CORE_STEP_MERGE)
+		sim_fail("I29: files of v%d are merged while they are cloned", of);
+}
+
 void sim_checkpoint_commit(uint8_t node)
 {
 	const struct core_state *st = &sim.nodes[node].r->st;
@@ -479,6 +536,7 @@ void sim_checkpoint_commit(uint8_t node)
 		if (of >= 0) {
 			deleted_forget(of, &st->vms[i].layers);
 			steering_check(of, &st->vms[i]);
+			clone_check(of, st, &st->vms[i]);
 		}
 		if (of >= 0 && st->vms[i].state == CORE_VM_CREATING)
 			g.vms[of].last = g.vms[of].kept_count = 0;

@@ -5,7 +5,7 @@
  *
  *   I27  a guest goes on only in the machine that it was started in, and with its disks, wherever it moves
  *   I28  a file is a disk of one VM only
- *   I29  a VM's disks are copied only while it does not run
+ *   I29  a VM's disks are copied only while it does not run, or from a temporary checkpoint (checkpoint.c)
  *   I30  the file that the configuration names as a VM's disk is there, and is that VM's
  *   I31  ... and has all that its guest was told is written
  *   I32  the process that runs a VM goes by the limits of its disks, unless somebody is about to tell it
@@ -127,7 +127,7 @@ static void firmware_edit(const struct core_vm *vm, struct core_command *cmd)
 }
 
 /* A VM that is not there yet, as act.c would make it. */
-static bool clone(const struct core_state *st, const struct core_vm *vm, struct core_command *cmd)
+bool sim_edit_clone(const struct core_state *st, const struct core_vm *vm, struct core_command *cmd)
 {
 	char name[] = { 'v', (char)('0' + sim_below_now(SIM_VMS)), 0 };
 	uint32_t number = (uint32_t)(name[1] - '0');
@@ -166,7 +166,7 @@ void sim_edit_operate(uint8_t node)
 	memset(&cmd, 0, offsetof(struct core_command, report));
 	if (sim.opt.calm.on)
 		limit_edit(vm, &cmd);
-	else if (sim_below_now(13) < 3 && !clone(st, vm, &cmd))
+	else if (sim_below_now(13) < 3 && !sim_edit_clone(st, vm, &cmd))
 		return;
 	if (cmd.kind) {
 		;
@@ -484,7 +484,7 @@ void sim_machine_read(uint8_t node, uint16_t vm)
 {
 	const struct core_state *st = &sim.nodes[node].r->st;
 	uint16_t from = vm < st->vm_count && st->vms[vm].state == CORE_VM_CREATING ? st->vms[vm].from : 0;
-	int of = from ? sim_vm_of(st->vms[from - 1].config.name) : -1;
+	int of = from && !st->vms[vm].from_running ? sim_vm_of(st->vms[from - 1].config.name) : -1;
 
 	if (vm < st->vm_count && st->vms[vm].op.step == CORE_STEP_MOVE && !st->vms[vm].op.move.stage)
 		of = sim_vm_of(st->vms[vm].config.name);

@@ -2,6 +2,7 @@
 /* See level.h. */
 #include "tests/sim/level.h"
 
+#include <stdlib.h>
 #include <string.h>
 
 #include "tests/sim/sim.h"
@@ -57,18 +58,23 @@ void sim_level_operate(uint8_t node)
 void sim_level_snapshot_check(const struct core_state *st, const void *snapshot, size_t len_bytes)
 {
 	static uint8_t kept[LOG_SNAPSHOT_R2], restored[LOG_SNAPSHOT_R2];
-	static struct core_state copy;
+	static struct core_state
+		*copy; /* another static state would take the program beyond 2 GiB */
 	long len;
 
-	core_state_copy(&copy, st);
-	copy.level = CORE_LEVEL;
-	len = core_snapshot_encode(&copy, kept, sizeof(kept));
-	if (len < 0 || core_snapshot_decode(&copy, snapshot, len_bytes)) {
+	if (!copy)
+		copy = calloc(1, sizeof(*copy));
+	if (!copy)
+		abort();
+	core_state_copy(copy, st);
+	copy->level = CORE_LEVEL;
+	len = core_snapshot_encode(copy, kept, sizeof(kept));
+	if (len < 0 || core_snapshot_decode(copy, snapshot, len_bytes)) {
 		sim_fail("I3: the snapshot of level %u cannot be read", st->level);
 		return;
 	}
-	copy.level = CORE_LEVEL;
-	if (core_snapshot_encode(&copy, restored, sizeof(restored)) != len ||
+	copy->level = CORE_LEVEL;
+	if (core_snapshot_encode(copy, restored, sizeof(restored)) != len ||
 	    memcmp(kept, restored, (size_t)len) != 0)
 		sim_fail("I2: entry %llu: the snapshot of level %u lacks a part of the state",
 			 (unsigned long long)st->applied_seq, st->level);

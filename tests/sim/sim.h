@@ -697,6 +697,8 @@ void sim_file_written(uint8_t node, uint32_t vm);
 void sim_machine_made(uint8_t node, uint32_t vm); /* a process begins there, by what the node knows */
 uint16_t sim_machine_limit(uint8_t node, const struct sim_run *run, bool told);
 uint16_t sim_machine_update(uint8_t node, const struct sim_run *run);
+/* Makes cmd a clone of the VM, under a free name.  False: there is none that fits. */
+bool sim_edit_clone(const struct core_state *st, const struct core_vm *vm, struct core_command *cmd);
 void sim_machine_read(uint8_t node, uint16_t vm); /* a disk of the VM that this one is made of */
 /* A repeated DISK_PLUG whose first run has succeeded. */
 bool sim_disk_plugged(uint8_t node, const struct sim_run *run);

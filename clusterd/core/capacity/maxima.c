@@ -21,6 +21,11 @@ static const struct {
 				      CORE_CLUSTER_LAYERS_MAX },
 	[CORE_MAX_IMPORT_BYTES] = { "bytes of changes per import", 256u << 10, CORE_BATCH_MAX },
 	[CORE_MAX_EFFECTS] = { "concurrent actions", 1024, CORE_EFFECTS_MAX },
+	[CORE_MAX_DESCRIPTIONS] = { "bytes of checkpoint descriptions per VM",
+				    CORE_DESCRIPTIONS_MAX, CORE_DESCRIPTIONS_MAX },
+	[CORE_MAX_CLUSTER_DESCRIPTIONS] = { "bytes of checkpoint descriptions per cluster",
+					    CORE_CLUSTER_DESCRIPTIONS_MAX,
+					    CORE_CLUSTER_DESCRIPTIONS_MAX },
 };
 
 uint32_t core_maximum(uint32_t level, enum core_maximum which)

@@ -19,6 +19,8 @@ static const struct layout {
 	[CORE_POOL_NETS] = POOL(nets, config.nets, CORE_NETS_MAX + 1),
 	[CORE_POOL_LAYERS] = POOL(layers, layers.list, CORE_LAYERS_MAX + 1),
 	[CORE_POOL_PENDING] = POOL(pending, pending.values, 1),
+	[CORE_POOL_DESCRIPTIONS] =
+		POOL(descriptions, layers.descriptions, CORE_VM_DESCRIPTION_RECORDS),
 };
 
 static char *record_at(const struct core_pools *pools, unsigned pool, size_t index)
@@ -48,6 +50,8 @@ static uint8_t records_needed(const struct core_vm *vm, unsigned pool)
 		return (uint8_t)(vm->config.net_count + 1);
 	case CORE_POOL_LAYERS:
 		return (uint8_t)(vm->layers.count + 1);
+	case CORE_POOL_DESCRIPTIONS: /* after the layers, whose records this reads */
+		return (uint8_t)core_layers_description_records(&vm->layers);
 	default:
 		return vm->pending.set || vm->pending.policy_set || vm->pending.media;
 	}
@@ -121,6 +125,10 @@ void core_vm_layers_put(struct core_state *st, struct core_vm *vm, const struct 
 	memcpy(&vm->layers, layers, offsetof(struct core_layers, list));
 	core_vm_resize(st, vm);
 	memcpy(vm->layers.list, layers->list, layers->count * sizeof(*layers->list));
+	core_vm_resize(st, vm);
+	if (vm->pooled[CORE_POOL_DESCRIPTIONS])
+		memcpy(vm->layers.descriptions, layers->descriptions,
+		       core_descriptions_bytes(layers, layers->count));
 }
 
 void core_vm_decode_begin(struct core_state *st, struct core_vm *vm)

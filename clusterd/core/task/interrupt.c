@@ -46,6 +46,9 @@ bool core_effect_interrupted(const struct core_state *st, const struct core_effe
 	if (fx->kind == CORE_FX_DISK_CREATE && st->level >= CORE_LEVEL_R3 &&
 	    fx->vm < st->vm_count && st->vms[fx->vm].state == CORE_VM_DELETING)
 		return true;
+	if (fx->kind == CORE_FX_DISK_COPY && st->level >= CORE_LEVEL_R5 && fx->vm < st->vm_count &&
+	    st->vms[fx->vm].state == CORE_VM_DELETING)
+		return true;
 	if ((fx->kind == CORE_FX_DISK_MERGE || fx->kind == CORE_FX_VM_MERGE) &&
 	    st->level >= CORE_LEVEL_R4 && fx->vm < st->vm_count && st->vms[fx->vm].merge.cancelled)
 		return true;

@@ -19,6 +19,8 @@
  */
 #include "clusterd/core/coder.h"
 #include "clusterd/core/internal.h"
+#include "clusterd/core/vm/checkpoint_description.h"
+#include "clusterd/core/vm/clone_source.h"
 #include "clusterd/core/vm/ops/kinds.h"
 #include "clusterd/core/vm/ops/conflicts.h"
 #include "clusterd/core/vm/file_error.h"
@@ -30,6 +32,7 @@
 #include <string.h>
 
 #define REFUSE CORE_REFUSE
+#define TEMPORARY "_temporary" /* in place of a new checkpoint's name; no valid name begins so */
 
 static uint8_t named(const struct core_layers *l, const char *name)
 {
@@ -129,8 +132,7 @@ static void room(const struct core_state *st, const struct core_vm *vm, bool app
 }
 
 /* A layer more, that stands on `below`; its files are made, and then it becomes the current one. */
-static void layer_new(struct core_state *st, struct core_vm *vm, uint8_t below, const struct core_command *cmd, const char *name,
-		      struct core_answer *ans)
+static void layer_begin(struct core_state *st, struct core_vm *vm, uint8_t below, const char *name)
 {
 	struct core_layers *l = &vm->layers;
 
@@ -146,6 +148,12 @@ static void layer_new(struct core_state *st, struct core_vm *vm, uint8_t below, 
 	core_vm_resize(st, vm);
 	core_str_copy(vm->op.files.name, sizeof(vm->op.files.name), name);
 	vm->op.files.live = vm->state == CORE_VM_RUNNING;
+}
+
+static void layer_new(struct core_state *st, struct core_vm *vm, uint8_t below, const struct core_command *cmd, const char *name,
+		      struct core_answer *ans)
+{
+	layer_begin(st, vm, below, name);
 	vm->op.keep = cmd->keep;
 	vm->op.job = core_job_new(st, cmd->kind, CORE_OBJECT_VM, core_vm_index(st, vm), vm->config.name);
 	ans->job = vm->op.job;
@@ -163,13 +171,8 @@ static void name_choose(const struct core_vm *vm, const struct core_command *cmd
 	}
 }
 
-static void create_check(const struct core_state *st, const struct core_vm *vm, const struct core_command *cmd,
-		struct core_answer *ans)
+static void formats_check(const struct core_state *st, const struct core_vm *vm, struct core_answer *ans)
 {
-	char name[CL_NAME_MAX];
-
-	may(st, vm, true, "a checkpoint can be created", ans);
-	core_raw_refuse_any(st, vm, "cannot have checkpoints", ans);
 	for (uint8_t i = 0; i < vm->config.disk_count && !ans->err && vm->state == CORE_VM_RUNNING; i++)
 		if (vm->config.disks[i].bay && !vm->machine_version)
 			REFUSE(ans, WRONG_STATE, "VM ", vm->config.name, ": disk ", vm->config.disks[i].path,
@@ -178,6 +181,23 @@ static void create_check(const struct core_state *st, const struct core_vm *vm, 
 		if (core_disk_layered(&vm->config.disks[i]) && core_disk_format(vm->config.disks[i].path) == CORE_DISK_FORMAT_VHD)
 			REFUSE(ans, UNSUPPORTED, "VM ", vm->config.name, ": disk ", vm->config.disks[i].path,
 			       " is a VHD; checkpoints need raw or VHDX disks (see hfimg convert)");
+}
+
+void core_checkpoint_disks_check(const struct core_state *st, const struct core_vm *vm, struct core_answer *ans)
+{
+	formats_check(st, vm, ans);
+	if (!ans->err)
+		room(st, vm, false, ans);
+}
+
+static void create_check(const struct core_state *st, const struct core_vm *vm, const struct core_command *cmd,
+		struct core_answer *ans)
+{
+	char name[CL_NAME_MAX];
+
+	may(st, vm, true, "a checkpoint can be created", ans);
+	core_raw_refuse_any(st, vm, "cannot have checkpoints", ans);
+	formats_check(st, vm, ans);
 	if (!ans->err && cmd->keep && vm->state != CORE_VM_RUNNING)
 		REFUSE(ans, WRONG_STATE | EINVAL, "VM ", vm->config.name, " is not running; a checkpoint with memory needs a running VM");
 	if (!ans->err)
@@ -189,6 +209,8 @@ static void create_check(const struct core_state *st, const struct core_vm *vm, 
 		REFUSE(ans, INVALID, "checkpoint: invalid name: expected 1 to 63 characters of A-Z a-z 0-9 . _ -");
 	if (named(&vm->layers, name) < vm->layers.count)
 		REFUSE(ans, EXISTS, "VM ", vm->config.name, ": checkpoint ", name, " already exists");
+	if (cmd->description[0])
+		core_description_check(st, vm, vm->layers.current, cmd->description, ans);
 }
 
 void core_op_checkpoint_create(struct core_state *st, struct core_vm *vm, const struct core_command *cmd, struct core_answer *ans)
@@ -197,6 +219,31 @@ void core_op_checkpoint_create(struct core_state *st, struct core_vm *vm, const 
 
 	name_choose(vm, cmd, name);
 	layer_new(st, vm, vm->layers.current, cmd, name, ans);
+	/* The layer gets its name in made().  If the checkpoint fails, dropped() deletes the description. */
+	core_description_set(st, vm, vm->layers.current, cmd->description);
+}
+
+void core_checkpoint_temporary_begin(struct core_state *st, struct core_vm *vm)
+{
+	vm->layers.balked = 0; /* as after a deletion: a merge that has failed before is tried again */
+	layer_begin(st, vm, vm->layers.current, TEMPORARY);
+}
+
+void core_op_checkpoint_set(struct core_state *st, struct core_vm *vm, const struct core_command *cmd, struct core_answer *ans)
+{
+	uint8_t at = named(&vm->layers, cmd->target);
+
+	if (st->level < CORE_LEVEL_R5)
+		REFUSE(ans, LEVEL_TOO_LOW, "a checkpoint's description needs functional level 11: clusterctl cluster level --raise");
+	if (at >= vm->layers.count)
+		none(vm, cmd->target, ans);
+	else
+		core_description_check(st, vm, at, cmd->description, ans);
+	if (ans->err)
+		return;
+	core_description_set(st, vm, at, cmd->description);
+	core_text_join(ans->text, sizeof(ans->text), "VM ", vm->config.name, ": the description of checkpoint ", cmd->target,
+		       cmd->description[0] ? " was changed" : " was deleted", NULL);
 }
 
 static void apply_check(const struct core_state *st, const struct core_vm *vm, const struct core_command *cmd,
@@ -228,6 +275,7 @@ static void name_delete(struct core_state *st, struct core_vm *vm, struct core_l
 	if (vm->layers.wake == layer->memory)
 		vm->layers.wake = 0;
 	layer->memory = 0;
+	core_description_set(st, vm, (uint8_t)(layer - vm->layers.list), "");
 }
 
 static void delete_check(const struct core_state *st, const struct core_vm *vm, const struct core_command *cmd,
@@ -315,8 +363,11 @@ static bool told_after_switch(const struct core_state *st, const struct core_vm_
 static void taken(struct core_state *st, struct core_vm *vm)
 {
 	uint8_t below = core_layer_below(&vm->layers, vm->op.files.layer);
+	const struct core_vm *clone = core_live_clone_of(st, vm);
 
-	if (told_after_switch(st, &vm->op) && below < vm->layers.count)
+	if (clone)
+		told(st, vm, CORE_WHY_CLONE_CHECKPOINT, clone->config.name);
+	if (told_after_switch(st, &vm->op) && below < vm->layers.count && vm->layers.list[below].name[0])
 		told(st, vm, CORE_WHY_CHECKPOINT_TAKEN, vm->layers.list[below].name);
 	if (vm->op.keep && st->level >= CORE_LEVEL_R3 && below < vm->layers.count) {
 		/* A failed command leaves no checkpoint. The guest has the new layer already, so that layer is merged back. */
@@ -350,13 +401,14 @@ static void made(struct core_state *st, struct core_vm *vm)
 	struct core_layer *frozen = &l->list[l->current];
 	char *name = vm->op.files.name;
 	uint8_t below = core_layer_below(l, vm->op.files.layer);
+	const bool temporary = core_str_equal(name, TEMPORARY);
 
-	if (name[0]) {
+	if (name[0] && !temporary) {
 		core_str_copy(frozen->name, sizeof(frozen->name), name);
 		frozen->wall_ms = st->wall_ms;
 		if (st->level >= CORE_LEVEL_R3)
 			core_recorded_take(st, vm, frozen);
-	} else if (st->level >= CORE_LEVEL_R2) {
+	} else if (!name[0] && st->level >= CORE_LEVEL_R2) {
 		vm->reverts++;
 		l->wake = l->list[below].memory;
 		if (vm->op.keep)
@@ -364,7 +416,7 @@ static void made(struct core_state *st, struct core_vm *vm)
 	}
 	if (!(CORE_MUTANT(270) && name[0]))
 		l->current = vm->op.files.layer;
-	if (!told_after_switch(st, &vm->op))
+	if (!told_after_switch(st, &vm->op) && !temporary)
 		told(st, vm, name[0] ? CORE_WHY_CHECKPOINT_TAKEN : CORE_WHY_CHECKPOINT_APPLIED, name[0] ? name : l->list[below].name);
 	if (vm->op.files.live) {
 		begin(vm, CORE_STEP_SWITCH, vm->op.files.layer);
@@ -431,6 +483,8 @@ static void dropped(struct core_state *st, struct core_vm *vm)
 	for (uint8_t i = 0; i < l->count; i++) {
 		uint8_t *below = &l->list[i].below;
 
+		if (l->list[i].description_bytes && (i == at || !l->list[i].name[0]))
+			core_description_set(st, vm, i, "");
 		*below = *below == at + 1 ? 0 : *below > at + 1 ? (uint8_t)(*below - 1) : *below;
 	}
 	l->count--;
@@ -500,6 +554,7 @@ static void switch_failed(struct core_state *st, struct core_vm *vm, const struc
 		return;
 	core_text_join(text, sizeof(text), "checkpoint not created: ", result->text[0] ? result->text : "the vmm cannot switch files", NULL);
 	core_job_end(st, &a->job, false, text);
+	core_clone_abort(st, vm, text);
 	memset(l->list[below].name, 0, sizeof(l->list[below].name));
 	l->list[below].wall_ms = 0;
 	l->current = below;
@@ -567,6 +622,7 @@ void core_layers_result(struct core_state *st, struct core_vm *vm, const struct 
 		       a->step == CORE_STEP_SWITCH ? "" : vm->config.disks[fx->disk].path, a->step == CORE_STEP_SWITCH ? "" : ": ",
 		       result->text[0] ? result->text : "the checkpoint operation failed", NULL);
 	core_job_end(st, &a->job, false, text);
+	core_clone_abort(st, vm, text);
 	if (a->step == CORE_STEP_DROP) {
 		a->disk++; /* its file stays behind */
 		return;

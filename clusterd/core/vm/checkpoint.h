@@ -4,6 +4,7 @@
 #define CLUSTERD_CORE_CHECKPOINT_H
 
 #include <stdbool.h>
+#include <stddef.h>
 #include <stdint.h>
 
 #include "common/cl_types.h"
@@ -14,6 +15,9 @@
 #define CORE_LAYER_END_QCOW2   ".aqcow"
 #define CORE_LAYER_QCOW2       (1u << 31) /* in a file's id, beside its number; from CORE_LEVEL_R4 on */
 #define CORE_LINK_PREFIX       "_link." /* of an instant clone's files until they are private; no VM's name begins so */
+#define CORE_DESCRIPTION_MAX	4096u  /* bytes of a checkpoint's description, with the NUL */
+#define CORE_DESCRIPTIONS_MAX	16384u /* bytes of all descriptions of a VM */
+#define CORE_DESCRIPTION_RECORD 128u   /* bytes of a record in their pool */
 
 /* One file of each disk: what was written since the layer below it. */
 struct core_layer {
@@ -24,6 +28,7 @@ struct core_layer {
 	uint32_t memory;	/* number of the file that has the VM's memory as it was then; 0: none */
 	uint8_t machine_version; /* of that memory, as in struct core_vm */
 	bool grown;		/* a disk is larger here than below, which only an offline merge handles */
+	uint16_t description_bytes; /* checkpoint_description.h; 0: none */
 	uint16_t settings_bytes; /* 0: the checkpoint has none */
 	uint8_t settings[1008];	/* settings/recorded.c */
 };
@@ -39,6 +44,7 @@ struct core_layer {
 struct core_layers {
 	CORE_LAYERS_MEMBERS
 	struct core_layer *list;
+	char *descriptions;
 };
 
 /* Owns its list; see struct core_vm_spec. */
@@ -50,6 +56,7 @@ struct core_layers_spec {
 		struct core_layers view;
 	};
 	struct core_layer list[CORE_LAYERS_MAX + 1];
+	char descriptions[CORE_DESCRIPTIONS_MAX];
 };
 
 static inline struct core_layers *core_layers_of(const struct core_layers_spec *spec)
@@ -57,7 +64,29 @@ static inline struct core_layers *core_layers_of(const struct core_layers_spec *
 	struct core_layers_spec *s = (struct core_layers_spec *)spec;
 
 	s->view.list = s->list;
+	s->view.descriptions = s->descriptions;
 	return &s->view;
+}
+
+/* The size of the descriptions of the first `count` layers. */
+static inline size_t core_descriptions_bytes(const struct core_layers *l, uint8_t count)
+{
+	size_t sum = 0;
+
+	for (uint8_t i = 0; i < count; i++)
+		sum += l->list[i].description_bytes;
+	return sum;
+}
+
+static inline uint32_t core_description_records(size_t bytes)
+{
+	return (uint32_t)((bytes + CORE_DESCRIPTION_RECORD - 1) / CORE_DESCRIPTION_RECORD);
+}
+
+/* The records that all descriptions of a VM take; 0: it has none. */
+static inline uint32_t core_layers_description_records(const struct core_layers *l)
+{
+	return core_description_records(core_descriptions_bytes(l, l->count));
 }
 
 static inline uint32_t core_layer_number(uint32_t file)
@@ -95,6 +124,11 @@ uint8_t core_layer_below(const struct core_layers *layers, uint8_t at);
 void core_op_checkpoint_create(struct core_state *st, struct core_vm *vm, const struct core_command *cmd, struct core_answer *ans);
 void core_op_checkpoint_apply(struct core_state *st, struct core_vm *vm, const struct core_command *cmd, struct core_answer *ans);
 void core_op_checkpoint_delete(struct core_state *st, struct core_vm *vm, const struct core_command *cmd, struct core_answer *ans);
+void core_op_checkpoint_set(struct core_state *st, struct core_vm *vm, const struct core_command *cmd, struct core_answer *ans);
+/* Refuses a VM whose disks cannot get another checkpoint. */
+void core_checkpoint_disks_check(const struct core_state *st, const struct core_vm *vm, struct core_answer *ans);
+/* Begins a checkpoint without a name or a task, which is merged as soon as no conflict prevents that. */
+void core_checkpoint_temporary_begin(struct core_state *st, struct core_vm *vm);
 /* The VM runs, and was started at level 9: its vmm can add, grow and move images with overlays. */
 bool core_vmm_changes_chains(const struct core_state *st, const struct core_vm *vm);
 /* The VM rests and is not about to start. */

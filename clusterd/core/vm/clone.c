@@ -7,7 +7,11 @@
  *
  * A linked clone's disks are hard links to a template's sealed files, with the overlay of a first checkpoint on each.
  *
- * The source stays stopped, with the disks that it has, until the last copy is there: half of a copy would be from before, half from
+ * A running source first gets a temporary checkpoint (checkpoint.c), which is one instant of all its disks.  The copies are of the files
+ * below the new overlay, so the source may stop, start, migrate or fail over meanwhile.  That checkpoint has no name, and only the
+ * conflict with the clone keeps it from being merged: however the clone ends, the merge follows.
+ *
+ * A stopped source stays stopped, with the disks that it has, until the last copy is there: half of a copy would be from before, half from
  * after.  If the new VM is deleted first, or a copy fails, what was made of it goes as with any VM that could not be made.
  */
 #include "clusterd/core/internal.h"
@@ -68,17 +72,44 @@ static void layers_make(struct core_state *st, struct core_vm *vm)
 	vm->layers.list[1] = (struct core_layer){ .file = core_layer_id_new(st, vm, CORE_LINK_FILE), .below = 1 };
 }
 
+static void running_check(const struct core_state *st, const struct core_vm *vm, bool linked, struct core_answer *ans)
+{
+	const char *name = vm->config.name;
+	char why[CORE_TEXT_MAX];
+
+	if (linked)
+		REFUSE(ans, WRONG_STATE, "VM ", name, " is running; a linked or instant clone needs a stopped template");
+	core_disks_free(st, vm, "the disks can be copied", ans);
+	if (ans->err)
+		return;
+	/* The temporary checkpoint would stay. */
+	if (core_merge_state(st, vm) == CORE_MERGE_CANCELLED)
+		REFUSE(ans, WRONG_STATE, "VM ", name, " has a cancelled merge; run `vm checkpoint merge`, or stop the VM to clone it");
+	core_checkpoint_disks_check(st, vm, ans);
+	if (!ans->err)
+		return;
+	core_str_copy(why, sizeof(why), ans->text);
+	core_text_join(ans->text, sizeof(ans->text), why, "; the clone of a running VM needs a temporary checkpoint, so stop the VM to clone it", NULL);
+}
+
 void core_op_vm_clone(struct core_state *st, struct core_vm *vm, const struct core_command *cmd,
 		      struct core_answer *ans)
 {
 	uint16_t number = (uint16_t)(core_vm_index(st, vm) + 1);
 	bool linked = core_disk_sealed(core_spec(&cmd->vm));
+	bool running = st->level >= CORE_LEVEL_R5 && core_vm_runs(st, vm);
 	struct core_vm *new;
 
 	if (st->level < CORE_LEVEL_R2)
 		REFUSE(ans, LEVEL_TOO_LOW, "the cluster's functional level is too low to clone a VM: clusterctl cluster level --raise");
-	core_disks_rest(st, vm, "the disks can be copied", ans);
+	if (!running && st->level >= CORE_LEVEL_R5 && vm->state != CORE_VM_STOPPED && vm->state != CORE_VM_FAILED)
+		REFUSE(ans, WRONG_STATE, "VM ", vm->config.name, vm->state == CORE_VM_RUNNING ? " is changing its state" : " is ",
+		       vm->state == CORE_VM_RUNNING ? "" : core_vm_state_name(vm->state), "; try again when the VM is running or stopped");
+	if (!running)
+		core_disks_rest(st, vm, "the disks can be copied", ans);
 	core_raw_refuse_any(st, vm, "cannot be cloned", ans);
+	if (running && !ans->err)
+		running_check(st, vm, linked, ans);
 	if (ans->err)
 		return;
 	if (!like(st, vm, cmd))
@@ -94,6 +125,9 @@ void core_op_vm_clone(struct core_state *st, struct core_vm *vm, const struct co
 	new->policy.manager = CORE_MANAGER_CLUSTER;
 	new->policy.template = false;
 	new->from = number;
+	new->from_running = running;
+	if (running)
+		core_checkpoint_temporary_begin(st, vm);
 	if (!linked)
 		return;
 	layers_make(st, new);

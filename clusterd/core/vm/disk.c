@@ -4,6 +4,7 @@
  * An outcome that is not known is asked for again, with the word that what is there may be ours.
  */
 #include "clusterd/core/internal.h"
+#include "clusterd/core/vm/clone_source.h"
 #include "clusterd/core/vm/file_error.h"
 #include "clusterd/core/vm/sharing/sharing.h"
 
@@ -41,7 +42,8 @@ void core_disk_result(struct core_state *st, struct core_vm *vm, const struct co
 		vm->again |= result->outcome == CL_UNKNOWN && st->level >= CORE_LEVEL_R3;
 		return;
 	}
-	switch (result->outcome) {
+	/* A node that no longer owns the running source's volume is refused its files: the new owner copies them. */
+	switch (result->outcome == CL_FAILED && vm->from_running && fx->node != core_clone_node(st, vm, fx->disk) ? CL_UNKNOWN : result->outcome) {
 	case CL_DONE:
 		disk->created = true;
 		/* Of an image that was brought nobody knew it. */
@@ -87,13 +89,13 @@ bool core_disks_step(struct core_state *st, uint16_t index, enum core_effect_kin
 			continue;
 		v = &st->volumes[disk->volume];
 		if (st->now_ms < vm->retry_ms || core_effect_find(st, 0, 0, CORE_NONE, index) ||
-		    (copies && core_vm_held(st, &st->vms[vm->from - 1])))
+		    (copies && !core_clone_may_copy(st, vm, i)))
 			return false;
 		if (v->state != CORE_VOLUME_ACTIVE || !core_node_ok(st, v->owner)) {
 			core_vm_why(vm, CORE_WHY_VM_WAIT_VOLUME, 0, 0);
 			return false;
 		}
-		fx = core_effect_new(st, copies ? CORE_FX_DISK_COPY : kind, v->owner, disk->volume, index);
+		fx = core_effect_new(st, copies ? CORE_FX_DISK_COPY : kind, copies ? core_clone_node(st, vm, i) : v->owner, disk->volume, index);
 		if (fx && kind == CORE_FX_DISK_DELETE && vm->again && st->level >= CORE_LEVEL_R3) {
 			fx->disk = i;
 			fx->flags = keep ? CORE_FLAG_KEEP : CORE_FLAG_FRESH;

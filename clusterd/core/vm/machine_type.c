@@ -6,6 +6,7 @@
 
 #include "clusterd/core/coder.h"
 #include "clusterd/core/internal.h"
+#include "clusterd/core/vm/checkpoint_description.h"
 #include "clusterd/core/vm/settings/field.h"
 #include "clusterd/core/vm/settings/platform.h"
 
@@ -134,6 +135,10 @@ void core_machine_type_check(const struct core_state *st, const struct core_comm
 	if (needs_level && !core_disk_ids_unique(core_spec(&cmd->vm)))
 		CORE_REFUSE(ans, INVALID, "VM ", cmd->vm.name, ": two disks have the same id");
 	core_machine_config_check(st->level, core_spec(&cmd->vm), ans);
+	if (!ans->err)
+		core_descriptions_fit_check(
+			st, core_layers_description_records(core_layers_of(&cmd->layers)),
+			cmd->vm.name, ans);
 }
 
 void core_machine_type_code(struct coder *c, struct core_vm *vm)

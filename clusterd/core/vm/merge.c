@@ -4,6 +4,7 @@
 
 #include "clusterd/core/coder.h"
 #include "clusterd/core/internal.h"
+#include "clusterd/core/vm/clone_source.h"
 
 bool core_merge_is_due(const struct core_vm *vm)
 {
@@ -95,6 +96,8 @@ static const char *waiting_advice(const struct core_state *st, const struct core
 	if (vm->op.step == CORE_STEP_MERGE)
 		return "; the merge continues when the VM and its volumes are available and have "
 		       "free space";
+	if (core_live_clone_of(st, vm))
+		return "; the merge begins when the VM's clone has been copied";
 	if (core_disk_sealed(&vm->config) && !vm->copies)
 		return "; an instant clone becomes independent while it runs";
 	if (vm->op.step || vm->grow.size_bytes || vm->power.suspend.step || !core_vm_runs(st, vm))

@@ -101,6 +101,7 @@ void core_transfer_offer(const struct core_state *st, const struct core_vm *vm, 
 		return;
 	cmd->layers.view = (struct core_layers){ .count = vm->layers.count, .current = vm->layers.current, .last = vm->layers.last };
 	memcpy(cmd->layers.list, vm->layers.list, vm->layers.count * sizeof(*vm->layers.list));
+	memcpy(cmd->layers.descriptions, vm->layers.descriptions, core_descriptions_bytes(&vm->layers, vm->layers.count));
 }
 
 void core_transfer_offer_saved(const struct core_state *st, const struct core_vm *vm, struct core_command *cmd, struct core_answer *ans)

@@ -666,6 +666,7 @@ void core_vm_reconcile(struct core_state *st, struct core_pass *pass, uint16_t i
 	case CORE_VM_CREATING:
 		if (core_disks_step(st, index, CORE_FX_DISK_CREATE)) {
 			vm->from = 0;
+			vm->from_running = false;
 			core_vm_set(st, vm, CORE_VM_STOPPED, core_cause(CORE_WHY_CREATED, 0, 0, 0));
 			core_job_end_reason(st, &vm->job, true,
 					    core_cause(CORE_WHY_CREATED, 0, 0, 0));
@@ -746,6 +747,7 @@ void core_vm_reconcile(struct core_state *st, struct core_pass *pass, uint16_t i
 			core_vm_resize(st, vm);
 		}
 		vm->from = 0;
+		vm->from_running = false;
 		if (vm->copies) {
 			start_reconcile(st, pass, index);
 			break;

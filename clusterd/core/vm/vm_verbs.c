@@ -2,6 +2,7 @@
 /* Operators' commands on VMs; see operator.c. */
 #include "clusterd/core/internal.h"
 #include "clusterd/core/protect/instant.h"
+#include "clusterd/core/vm/checkpoint_description.h"
 #include "clusterd/core/vm/ops/conflicts.h"
 #include "clusterd/core/vm/ops/ops.h"
 #include "clusterd/core/vm/place.h"
@@ -59,6 +60,8 @@ void core_vm_create_check(const struct core_state *st, const struct core_command
 				       " is named twice");
 	}
 	core_vms_fit_check(st, 1, c->disk_count, cmd->layers.count, c->name, ans);
+	if (!ans->err)
+		core_descriptions_fit_check(st, core_layers_description_records(core_layers_of(&cmd->layers)), c->name, ans);
 }
 
 void core_op_vm_create(struct core_state *st, const struct core_command *cmd,

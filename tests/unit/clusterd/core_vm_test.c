@@ -192,6 +192,7 @@ static void snapshot_over_old(void)
 		used.vms[i].config.disks = fresh.pools.disks + (used.vms[i].config.disks - used.pools.disks);
 		used.vms[i].config.nets = fresh.pools.nets + (used.vms[i].config.nets - used.pools.nets);
 		used.vms[i].layers.list = fresh.pools.layers + (used.vms[i].layers.list - used.pools.layers);
+		used.vms[i].layers.descriptions = fresh.pools.descriptions[0] + (used.vms[i].layers.descriptions - used.pools.descriptions[0]);
 		used.vms[i].pending.values = fresh.pools.pending + (used.vms[i].pending.values - used.pools.pending);
 	}
 	CU_ASSERT_EQUAL(memcmp(fresh.vms, used.vms, fresh.vm_count * sizeof(fresh.vms[0])), 0);

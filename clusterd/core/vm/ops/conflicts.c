@@ -4,7 +4,7 @@
 
 #include "clusterd/core/protect/export.h"
 #include "clusterd/core/internal.h"
-#include "clusterd/core/capacity/idle.h"
+#include "clusterd/core/vm/clone_source.h"
 #include "clusterd/core/vm/disk_format.h"
 
 #include <errno.h>
@@ -60,6 +60,8 @@ static const struct conflict {
 	  ": the guest is being notified of the new size" LATER },
 	{ CORE_ACTIVITY_OFFLINE_MERGE, CORE_INTENT_START, ": a checkpoint is being merged" LATER },
 	{ CORE_ACTIVITY_CLONE_SOURCE, DISK_CHANGES | CORE_INTENT_START | CORE_INTENT_DELETE,
+	  " is being cloned to VM " },
+	{ CORE_ACTIVITY_LIVE_CLONE_SOURCE, DISK_CHANGES | CORE_INTENT_DELETE,
 	  " is being cloned to VM " },
 	{ CORE_ACTIVITY_EXPORTED, DISK_CHANGES | CORE_INTENT_CHECKPOINT_DELETE | CORE_INTENT_DELETE,
 	  " has an NBD export" LATER ", or run `backup-export stop`" },
@@ -117,18 +119,6 @@ bool core_grow_rewrites(const struct core_state *st, const struct core_vm *vm)
 		core_disk_format(vm->config.disks[vm->grow.disk].path) == CORE_DISK_FORMAT_VHDX);
 }
 
-/* The VM that is being created from vm, or NULL. */
-static const struct core_vm *clone_of(const struct core_state *st, const struct core_vm *vm)
-{
-	CORE_EACH_BUSY_VM(st, i)
-	{
-		if (st->vms[i].state == CORE_VM_CREATING &&
-		    st->vms[i].from == core_vm_index(st, vm) + 1)
-			return &st->vms[i];
-	}
-	return NULL;
-}
-
 static bool has_effect(const struct core_state *st, const struct core_vm *vm,
 		       enum core_effect_kind kind)
 {
@@ -148,7 +138,9 @@ static bool derived(const struct core_state *st, const struct core_vm *vm,
 		return vm->op.step == CORE_STEP_MERGE && !vm->op.files.live &&
 		       has_effect(st, vm, CORE_FX_DISK_MERGE) && !CORE_MUTANT(274);
 	case CORE_ACTIVITY_CLONE_SOURCE:
-		return clone_of(st, vm) && !CORE_MUTANT(233);
+		return core_clone_of(st, vm) && !core_live_clone_of(st, vm) && !CORE_MUTANT(233);
+	case CORE_ACTIVITY_LIVE_CLONE_SOURCE:
+		return core_live_clone_of(st, vm) && !CORE_MUTANT(1601);
 	case CORE_ACTIVITY_EXPORTED:
 		return core_export_pins_disks(st, vm);
 	case CORE_ACTIVITY_PAUSED_LOCAL:
@@ -211,9 +203,9 @@ void core_vm_conflict_check(const struct core_state *st, const struct core_vm *v
 	if (c && c->activity & ON_ONE_DISK)
 		CORE_REFUSE(ans, BUSY, "VM ", vm->config.name, ": disk ",
 			    vm->config.disks[busy_disk(vm, c->activity)].path, c->text);
-	if (c && c->activity == CORE_ACTIVITY_CLONE_SOURCE)
+	if (c && c->activity & (CORE_ACTIVITY_CLONE_SOURCE | CORE_ACTIVITY_LIVE_CLONE_SOURCE))
 		CORE_REFUSE(ans, BUSY, "VM ", vm->config.name, c->text,
-			    clone_of(st, vm)->config.name, LATER);
+			    core_clone_of(st, vm)->config.name, LATER);
 	if (c)
 		CORE_REFUSE_AS(ans, c->activity & LASTING ? CL_REASON_WRONG_STATE : CL_REASON_BUSY,
 			       "VM ", vm->config.name, c->text);

@@ -34,6 +34,7 @@ enum core_activity {
 	CORE_ACTIVITY_CLONE_SOURCE = 1u << 23,
 	CORE_ACTIVITY_PAUSED_LOCAL = 1u << 24, /* paused, with no volume for the saved state */
 	CORE_ACTIVITY_EXPORTED = 1u << 26,
+	CORE_ACTIVITY_LIVE_CLONE_SOURCE = 1u << 27, /* in place of CLONE_SOURCE */
 	/* The activities of struct core_vm_op, which exclude each other. */
 	CORE_ACTIVITY_STEPS = CORE_ACTIVITY_DISK_CREATE | CORE_ACTIVITY_DISK_PLUG |
 			      CORE_ACTIVITY_DISK_DELETE | CORE_ACTIVITY_DISK_MOVE |

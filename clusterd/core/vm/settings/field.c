@@ -152,7 +152,7 @@ bool core_field_equal(const struct core_field *f, const void *a, const void *b)
 	return !memcmp(core_field_at(f, a), core_field_at(f, b), f->size);
 }
 
-static bool printable(const char *text, bool lines)
+bool core_text_is_printable(const char *text, bool lines)
 {
 	while (*text) {
 		int32_t c = cl_utf8_next(&text);
@@ -177,10 +177,11 @@ static bool text_valid(const struct core_field *f, const char *text)
 	case CORE_FIELD_UNIT:
 		return cl_unit_valid(text);
 	case CORE_FIELD_TAGS:
-		return printable(text, false) && text[0] != ',' && !strstr(text, ",,") &&
-		       text[strlen(text) - 1] != ',';
+		return core_text_is_printable(text, false) && text[0] != ',' &&
+		       !strstr(text, ",,") && text[strlen(text) - 1] != ',';
 	default:
-		return f->type == CORE_FIELD_TEXT || printable(text, f->type == CORE_FIELD_PROSE);
+		return f->type == CORE_FIELD_TEXT ||
+		       core_text_is_printable(text, f->type == CORE_FIELD_PROSE);
 	}
 }
 

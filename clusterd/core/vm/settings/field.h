@@ -97,6 +97,8 @@ uint32_t core_field_choice_level(const struct core_field *f, uint64_t value);
 uint32_t core_field_level(const struct core_field *f, const void *object);
 bool core_field_equal(const struct core_field *f, const void *a, const void *b);
 bool core_field_valid(const struct core_field *f, const void *object);
+/* UTF-8 without control characters; with `lines`, newlines and tabs are allowed. */
+bool core_text_is_printable(const char *text, bool lines);
 /* What core_field_valid() accepts, such as "0 to 3600 s". */
 void core_field_allowed(const struct core_field *f, char *out, size_t cap_bytes);
 

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "clusterd/core/internal.h"
+#include "clusterd/core/vm/clone_source.h"
 #include "clusterd/core/vm/settings/device_count.h"
 #include "clusterd/core/vm/settings/pending.h"
 
@@ -221,7 +222,7 @@ bool core_media_apply(struct core_state *st, struct core_vm *vm)
 {
 	bool due = vm->pending.media && start_is_planned(vm) &&
 		   !(vm->layers.count && vm->pending.media & core_media_bit(CORE_DISK_NVRAM)) &&
-		   !vm->grow.size_bytes && !vm->transfer.step;
+		   !vm->grow.size_bytes && !vm->transfer.step && !core_live_clone_of(st, vm);
 
 	while (due && vm->pending.media && !vm->op.step)
 		next_apply(st, vm);
