@@ -6,6 +6,7 @@ import signal
 import subprocess
 import sys
 
+import clones
 import guest_os
 import interrupts
 import kept_files
@@ -291,7 +292,7 @@ def main():
                       set_takes_devices, pending_cd, pending_seed, cancel_new_files,
                       paused_migration_and_deadline, https, bad_input, cancel_and_restart,
                       *interrupts.CHECKS, *machine_types.CHECKS, *guest_os.CHECKS,
-                      *kept_files.CHECKS):
+                      *kept_files.CHECKS, *clones.CHECKS):
             check(c)
             print(f"ok {check.__name__}")
         print(c.shell(c.nodes[0], "clusterctl task list"))
