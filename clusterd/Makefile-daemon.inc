@@ -50,6 +50,7 @@ libclusterd_io_a_SOURCES = %D%/daemon.h \
 	%D%/admission/admission.h %D%/admission/admission_int.h %D%/admission/admit.c %D%/admission/cluster.c \
 	%D%/admission/join.c %D%/admission/join.h %D%/admission/keyring.c %D%/admission/keyring.h \
 	%D%/admission/certs.c %D%/admission/leave.c %D%/admission/member.c %D%/admission/member.h %D%/admission/nodes.c %D%/admission/outside.c %D%/admission/ports.c %D%/admission/roles.c %D%/admission/roles.h \
+	%D%/admission/founder.c %D%/admission/founder.h \
 	%D%/admission/secrets.c %D%/admission/secrets.h %D%/admission/setup.c %D%/admission/setup.h %D%/admission/token.c %D%/admission/token.h \
 	%D%/balance/balance.c %D%/balance/balance.h %D%/balance/memory.c %D%/balance/memory.h %D%/balance/memory_plan.c %D%/balance/memory_plan.h %D%/balance/find.c %D%/balance/rates.c %D%/balance/rates.h \
 	%D%/balance/others.c %D%/balance/others.h %D%/balance/progress.c %D%/balance/progress.h \

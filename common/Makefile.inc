@@ -22,6 +22,7 @@ libcommon_io_a_SOURCES = \
 	%D%/cl_tls.h %D%/cl_tls_aead_gnutls.c %D%/cl_tls_aead.h
 libcommon_io_a_SOURCES += %D%/uefi/authorities.c %D%/uefi/authorities.h %D%/uefi/certificates.c %D%/uefi/code.h %D%/uefi/code_lzma.c \
 	%D%/uefi/digest.h %D%/uefi/digest_nettle.c %D%/uefi/nvram.h
+libcommon_io_a_SOURCES += %D%/cl_account.c %D%/cl_account.h
 libcommon_io_a_SOURCES += %D%/cl_reason.c %D%/cl_reason.h
 libcommon_io_a_CFLAGS = $(AM_CFLAGS) $(JANSSON_CFLAGS) $(GNUTLS_CFLAGS)
 COMMON_LIBS = libcommon_io.a libcommon.a $(JANSSON_LIBS) $(GNUTLS_LIBS) $(LZMA_LIBS) $(NETTLE_LIBS)

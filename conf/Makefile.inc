@@ -6,9 +6,9 @@ systemdsystemunit_DATA = $(units_made) $(units_plain)
 units_made = %D%/clusterd.service %D%/clusterd-drain.service %D%/clusterd-resume.service %D%/holdfast-csvd.service %D%/holdfast-vms.service \
 	%D%/holdfast-appliance.service %D%/holdfast-devices.service %D%/holdfast-probes@.service \
 	%D%/holdfast-ups-shutdown.service %D%/holdfast-ups-start.service \
-	%D%/holdfast-resource@.service %D%/holdfast-metrics@.service %D%/holdfast-console.service
+	%D%/holdfast-resource@.service %D%/holdfast-metrics@.service %D%/holdfast-console.service %D%/holdfast-console-keys.service
 units_plain = %D%/holdfast.slice %D%/holdfast-probes.socket %D%/holdfast-metrics.socket %D%/holdfast-console-keys.path \
-	%D%/holdfast-console-keys.service
+	%D%/holdfast-console-admin@.service
 EXTRA_DIST += $(units_plain) $(units_made:=.in) %D%/holdfast.tmpfiles %D%/clusterd.init
 wdmddir = $(sysconfdir)/wdmd.d
 wdmd_SCRIPTS = %D%/wdmd/holdfast
@@ -20,7 +20,7 @@ $(units_made) $(wdmd_SCRIPTS): %: %.in Makefile
 # Settings that keep the host's services away from VMs' disks (holdfast-host(8)).
 dist_sbin_SCRIPTS = %D%/holdfast-host
 dist_pkglibexec_SCRIPTS = %D%/build-appliance %D%/certbot-deploy %D%/drain-node %D%/share-mount %D%/support-report %D%/ups-hook %D%/vms-cgroup
-dist_pkglibexec_SCRIPTS += clusterd/import/vm-adapt
+dist_pkglibexec_SCRIPTS += %D%/console-keys clusterd/import/vm-adapt
 udevrulesdir = $(prefix)/lib/udev/rules.d
 dist_udevrules_DATA = %D%/udev/11-holdfast.rules %D%/udev/61-holdfast.rules
 networkddir = $(systemdsystemunitdir:/system=)/network

@@ -22,7 +22,7 @@ console_holdfast_console_LDADD = libversion.a libconsole_lws.a libconsole.a libc
 # Asks PAM whether a password is right; clusterd runs it.
 console_login_check_SOURCES = %D%/login_check_pam.c
 console_login_check_CFLAGS = $(AM_CFLAGS) $(PAM_CFLAGS)
-console_login_check_LDADD = libcommon.a $(PAM_LIBS)
+console_login_check_LDADD = libcommon_io.a libcommon.a $(PAM_LIBS)
 
 # The API description is generated from the table of verbs, and installed with the pages.
 console_openapi_SOURCES = %D%/openapi.c %D%/schema/schema.c %D%/schema/schema.h %D%/schema/types.h

@@ -2,6 +2,7 @@
 /* See certificate.h. */
 #include "console/certificate.h"
 
+#include <limits.h>
 #include <netinet/in.h>
 #include <openssl/err.h>
 #include <openssl/x509v3.h>
@@ -83,4 +84,54 @@ void con_certificate_update(struct con_certificate *c, const json_t *answer)
 	cl_notice("the installed certificate was %s", pem ? "loaded" : "removed");
 	certificate_free(c);
 	*c = next;
+}
+
+static bool pair_use(SSL_CTX *context, const char *certificate_path, const char *key_path)
+{
+	BIO *certificate_file = BIO_new_file(certificate_path, "re");
+	BIO *key_file = BIO_new_file(key_path, "re");
+	struct con_certificate c = { 0 };
+	unsigned char digest[EVP_MAX_MD_SIZE];
+	unsigned len = 0;
+	bool used;
+
+	if (certificate_file && key_file) {
+		c.leaf = PEM_read_bio_X509(certificate_file, NULL, NULL, NULL);
+		c.key = PEM_read_bio_PrivateKey(key_file, NULL, NULL, "");
+	}
+	used = c.leaf && c.key && X509_digest(c.leaf, EVP_sha256(), digest, &len) == 1 &&
+	       SSL_CTX_use_cert_and_key(context, c.leaf, c.key, NULL, 1) == 1;
+	/* A client that resumed its TLS session would not see the new certificate. */
+	if (used)
+		(void)SSL_CTX_set_session_id_context(context, digest, len);
+	certificate_free(&c);
+	BIO_free(certificate_file);
+	BIO_free(key_file);
+	ERR_clear_error();
+	return used;
+}
+
+bool con_node_certificate_follow(struct con_node_certificate *node)
+{
+	char certificate[PATH_MAX], key[PATH_MAX];
+	struct stat now;
+
+	(void)snprintf(certificate, sizeof(certificate), "%s/console.pem", node->directory);
+	(void)snprintf(key, sizeof(key), "%s/console.key", node->directory);
+	if (stat(certificate, &now) < 0 ||
+	    (now.st_ino == node->seen.st_ino && now.st_mtim.tv_sec == node->seen.st_mtim.tv_sec &&
+	     now.st_mtim.tv_nsec == node->seen.st_mtim.tv_nsec))
+		return false;
+	if (!node->hidden && !pair_use(node->context, certificate, key)) {
+		if (!node->failed)
+			cl_error("%s is not a certificate for %s; the previous one stays in use",
+				 certificate, key);
+		node->failed = true;
+		return false;
+	}
+	if (node->seen.st_ino)
+		cl_notice("the node's new certificate was loaded");
+	node->seen = now;
+	node->failed = false;
+	return true;
 }

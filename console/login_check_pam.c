@@ -23,11 +23,11 @@
 
 #include <security/pam_appl.h>
 
+#include "common/cl_account.h"
 #include "common/cl_types.h"
 
 #define SERVICE	   "holdfast"
 #define DELAY_US   2000000u
-#define ADMINS	   "holdfast-admin"
 
 struct asked {
 	char text[2048];
@@ -71,34 +71,13 @@ static int converse(int n, const struct pam_message **messages, struct pam_respo
 	return PAM_SUCCESS;
 }
 
-static bool is_local_admin(const char *user)
-{
-	FILE *users = fopen("/etc/passwd", "re"), *groups = fopen("/etc/group", "re");
-	const struct passwd *pw = NULL;
-	const struct group *g = NULL;
-	bool admin = false;
-
-	while (users && (pw = fgetpwent(users)) && strcmp(pw->pw_name, user) != 0)
-		;
-	while (pw && groups && (g = fgetgrent(groups)) && strcmp(g->gr_name, ADMINS) != 0)
-		;
-	for (unsigned i = 0; g && g->gr_mem[i]; i++)
-		admin |= strcmp(g->gr_mem[i], user) == 0;
-	admin |= g && g->gr_gid == pw->pw_gid;
-	if (users)
-		fclose(users);
-	if (groups)
-		fclose(groups);
-	return admin;
-}
-
 /* A local administrator must not wait for a directory server, which may be a stopped VM of this cluster. */
 static void lookups_configure(const char *user)
 {
 	static const char *const databases[] = { "passwd", "shadow", "group", "initgroups", NULL };
 
 	setenv("SSS_NSS_USE_MEMCACHE", "NO", 1); /* that cache hides a change of groups for minutes */
-	if (is_local_admin(user))
+	if (cl_account_in_group(CL_ACCOUNT_DIR, user, CL_ACCOUNT_ADMINS))
 		for (unsigned i = 0; databases[i]; i++)
 			__nss_configure_lookup(databases[i], "files");
 }
@@ -163,7 +142,7 @@ static int role_say(const char *user, char **groups, uint64_t stamp)
 		puts("the account's groups could not be read");
 		return 2;
 	}
-	printf("%s\n%s\n", member(ADMINS) ? "admin" : member("holdfast-operator") ? "operator" : member("holdfast-view") ? "view" : "none", name);
+	printf("%s\n%s\n", member(CL_ACCOUNT_ADMINS) ? "admin" : member("holdfast-operator") ? "operator" : member("holdfast-view") ? "view" : "none", name);
 	for (; *groups; groups++)
 		putchar(member(*groups) ? '1' : '0');
 	return printf("\n%llx\n", (unsigned long long)stamp) < 0 ? 2 : 0;

@@ -9,6 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/resource.h>
+#include <unistd.h>
 
 #include "clusterd/vms/console.h"
 #include "common/cl_log.h"
@@ -17,6 +18,7 @@
 
 #define PORT	     7403
 #define SOCKET	     "/run/holdfast/console.sock"
+#define KEYS	     "/run/holdfast-console" /* conf/console-keys fills it */
 #define PAGES	     HF_DATADIR "/console"
 #define NOVNC	     "/usr/share/novnc"
 #define XTERM	     "/usr/share/nodejs/xterm/lib"
@@ -90,7 +92,7 @@ int main(int argc, char **argv)
 {
 	static char certificate[512], key[512];
 	struct con_options o = { .port = PORT, .socket = SOCKET, .pages = PAGES, .novnc = NOVNC, .xterm = XTERM,
-				 .chart = CHART, .keys = getenv("CREDENTIALS_DIRECTORY") };
+				 .chart = CHART };
 	struct rlimit core = { 0, 0 };
 	int rc = options_read(argc, argv, &o);
 
@@ -101,6 +103,8 @@ int main(int argc, char **argv)
 	signal(SIGTERM, on_signal);
 	signal(SIGINT, on_signal);
 	setrlimit(RLIMIT_CORE, &core); /* passwords and keys are in memory */
+	if (!o.keys)
+		o.keys = access(KEYS, X_OK) == 0 ? KEYS : getenv("CREDENTIALS_DIRECTORY");
 	if (!o.keys)
 		o.keys = "/var/lib/holdfast/tls";
 	cd_console_keys_from(o.keys);

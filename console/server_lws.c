@@ -10,6 +10,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "clusterd/vms/console.h"
 #include "common/cl_log.h"
 #include "common/cl_time.h"
 #include "common/cl_types.h"
@@ -54,7 +55,7 @@ static void peer_add(struct con_server *server, struct lws *wsi)
 
 	for (unsigned i = 0; i < CON_PEERS_MAX; i++)
 		if (!server->peers[i].wsi) {
-			server->peers[i] = (struct con_peer){ wsi, con_peer_address(lws_get_socket_fd(wsi), text, sizeof(text)) };
+			server->peers[i] = (struct con_peer){ .wsi = wsi, .who = con_peer_address(lws_get_socket_fd(wsi), text, sizeof(text)) };
 			return;
 		}
 }
@@ -64,6 +65,30 @@ static void peer_drop(struct con_server *server, const struct lws *wsi)
 	for (unsigned i = 0; i < CON_PEERS_MAX; i++)
 		if (server->peers[i].wsi == wsi)
 			server->peers[i].wsi = NULL;
+}
+
+/*
+ * After a change of the certificate, a connection finishes its request and is closed at the next one, which a browser repeats on
+ * a new connection.  Otherwise a reload would fetch the page on an old connection, and its scripts would fail on new ones.
+ */
+static bool peer_is_outdated(const struct con_server *server, const struct lws *wsi)
+{
+	for (unsigned i = 0; i < CON_PEERS_MAX; i++)
+		if (server->peers[i].wsi == wsi)
+			return server->peers[i].outdated;
+	return false;
+}
+
+static void node_certificate_follow(struct con_server *server)
+{
+	char error[256];
+
+	if (!con_node_certificate_follow(&server->node_certificate))
+		return;
+	for (unsigned i = 0; i < CON_PEERS_MAX; i++)
+		server->peers[i].outdated = !server->node_certificate.hidden;
+	/* For the consoles of other nodes' VMs.  This fails on a node in no cluster, which opens none. */
+	(void)cd_console_keys(false, error, sizeof(error));
 }
 
 /* ---- callbacks ------------------------------------------------------------------------------ */
@@ -95,6 +120,7 @@ static int http_callback(struct lws *wsi, enum lws_callback_reasons reason, void
 	switch (reason) {
 	case LWS_CALLBACK_OPENSSL_LOAD_EXTRA_SERVER_VERIFY_CERTS:
 		con_certificate_offer(&server->upkeep.certificate, user);
+		server->node_certificate.context = user;
 		return 0;
 	case LWS_CALLBACK_FILTER_NETWORK_CONNECTION:
 		return peer_filter(server, (int)(intptr_t)in);
@@ -105,7 +131,7 @@ static int http_callback(struct lws *wsi, enum lws_callback_reasons reason, void
 		peer_drop(server, wsi);
 		return 0;
 	case LWS_CALLBACK_HTTP:
-		return con_request_begin(wsi, slot);
+		return peer_is_outdated(server, wsi) ? -1 : con_request_begin(wsi, slot);
 	case LWS_CALLBACK_HTTP_BODY:
 		return con_request_body(wsi, slot, in, len_bytes);
 	case LWS_CALLBACK_HTTP_BODY_COMPLETION:
@@ -143,6 +169,7 @@ static void each_second(lws_sorted_usec_list_t *sul)
 {
 	struct con_server *server = lws_container_of(sul, struct con_server, second);
 
+	node_certificate_follow(server);
 	con_upkeep_ask(server);
 	con_streams_wake(server);
 	lws_callback_on_writable_all_protocol_vhost(server->vhost, lws_vhost_name_to_protocol(server->vhost, SERIAL_NAME));
@@ -260,6 +287,8 @@ int con_server_run(const struct con_options *options, volatile int *stop)
 	if (rc == 0) {
 		server->socket = options->socket;
 		server->upkeep.certificate_ms = options->fixed_certificate ? UINT64_MAX : 0;
+		server->node_certificate.directory = options->keys;
+		server->node_certificate.hidden = options->fixed_certificate;
 		rc = listen_start(server, options);
 	}
 	if (rc == 0)

@@ -65,6 +65,7 @@ struct con_slot {
 struct con_peer {
 	struct lws *wsi; /* NULL: free */
 	uint64_t who;
+	bool outdated; /* has seen the node's previous certificate */
 };
 
 struct con_options {
@@ -93,6 +94,7 @@ struct con_server {
 	unsigned streams;
 	struct con_peer peers[CON_PEERS_MAX];
 	struct con_upkeep upkeep;
+	struct con_node_certificate node_certificate;
 	lws_sorted_usec_list_t second;
 };
 

@@ -29,6 +29,11 @@ bool cd_access_skips(const char *check)
 	return true;
 }
 
+const struct cd_access *cd_access_current(void)
+{
+	return current;
+}
+
 int cd_access_data(void)
 {
 	return current ? current->data : -1;

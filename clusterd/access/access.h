@@ -18,13 +18,17 @@
 /* One request's restriction. The caller of cd_access_begin() owns it. */
 struct cd_access {
 	bool restricted;
-	int data;	       /* the descriptor that came with the request, or -1 */
-	const char *unchecked; /* what the plan left out, a string literal; NULL: nothing */
+	const char *user, *session; /* of the console; "" for an API token */
+	int data;		    /* the descriptor that came with the request, or -1 */
+	const char *unchecked;	    /* what the plan left out, a string literal; NULL: nothing */
 };
 
 /* Brackets the dispatch of one request. Outside the bracket nothing is restricted. */
 void cd_access_begin(struct cd_access *access);
 void cd_access_end(void);
+
+/* Borrowed until the handler returns. NULL: the request is not from the web console. */
+const struct cd_access *cd_access_current(void);
 
 /* Whether the request being dispatched is a viewer's. */
 bool cd_access_restricted(void);

@@ -24,6 +24,7 @@ struct session {
 
 static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER; /* guards the table */
 static struct session table[SESSIONS_MAX];
+static uint64_t all_ended_ms; /* of the latest cd_sessions_end_except(), or 0 */
 
 static struct session *find(const char *id)
 {
@@ -78,9 +79,11 @@ json_t *cd_sessions_report(const json_t *sessions)
 
 		if (strlen(id) != CD_SESSION_ID_TEXT - 1)
 			continue;
-		if (!s) /* clusterd has restarted */
+		if (!s) { /* clusterd has restarted */
 			s = add(id, cd_field_text(row, "user"), cd_field_text(row, "from"),
 				cd_field_text(row, "role"));
+			s->ended = all_ended_ms && span_read(row, "age_ms") > now_ms - all_ended_ms;
+		}
 		present[s - table] = s->reported = true;
 		s->seen_ms = now_ms;
 		s->age_ms = span_read(row, "age_ms");
@@ -105,6 +108,15 @@ bool cd_session_is_ended(const char *id)
 	ended = s && s->ended;
 	pthread_mutex_unlock(&lock);
 	return ended;
+}
+
+void cd_sessions_end_except(const char *id)
+{
+	pthread_mutex_lock(&lock);
+	all_ended_ms = cl_now_ms();
+	for (struct session *s = table; s < table + SESSIONS_MAX; s++)
+		s->ended |= s->id[0] && strcmp(s->id, id) != 0;
+	pthread_mutex_unlock(&lock);
 }
 
 static json_t *session_view(const struct session *s, const char *node, uint64_t silent_ms)

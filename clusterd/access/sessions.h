@@ -20,6 +20,8 @@ void cd_session_add(const char *id, const char *user, const char *from, const ch
  */
 json_t *cd_sessions_report(const json_t *sessions);
 bool cd_session_is_ended(const char *id);
+/* Ends every session that has begun so far, reported or not, except this one. id "": all. */
+void cd_sessions_end_except(const char *id);
 
 /*
  * Both return {ok, sessions: {node, list: [{id, user, from, role, node, login_ms, used_ms}]}}: all

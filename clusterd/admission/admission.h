@@ -14,6 +14,8 @@ struct cd_admission *cd_admission_new(void);
 /* ---- cluster.c: requests of operators, answered ---- */
 void cd_cluster_create(struct cd *cd, struct cd_ipc_call *call, const json_t *request);
 void cd_cluster_join(struct cd *cd, struct cd_ipc_call *call, const json_t *request);
+/* On a node that can create or join a cluster, adds its host name and addresses to the summary. */
+void cd_cluster_choices(const struct cd *cd, json_t *summary);
 /* After each change of the state: this node's files and corosync's follow it. */
 void cd_cluster_changed(struct cd *cd);
 

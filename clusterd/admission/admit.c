@@ -215,7 +215,8 @@ void cd_cluster_token(struct cd *cd, struct cd_ipc_call *call, const json_t *req
 		cd_ipc_reply_error(call, -rc, "cannot create a token: %s: %s", path, strerror(-rc));
 		return;
 	}
-	cd_ipc_reply(call, json_pack("{s:b s:s s:s s:i}", "ok", 1, "token", text, "address",
+	cd_ipc_reply(call, json_pack("{s:b s:s s:o s:s s:i}", "ok", 1, "token", text, "join_information",
+				     json_sprintf(CD_JOIN_INFORMATION_FORMAT, text, cd->self->address), "address",
 				     cd->self->address, "expires_s", (int)(CD_TOKEN_LIFE_MS / 1000)));
 }
 

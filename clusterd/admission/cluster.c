@@ -13,6 +13,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "clusterd/admission/founder.h"
 #include "clusterd/admission/join.h"
 #include "clusterd/admission/setup.h"
 #include "clusterd/core/timing.h"
@@ -26,6 +27,7 @@
 #include "clusterd/volumes/csvd.h"
 #include "common/cl_cleanup.h"
 #include "common/cl_log.h"
+#include "common/cl_tls.h"
 
 #define CSVD_END_MS 20000
 #define TURN_MS	    600000u /* as long as 15 others may need to join */
@@ -45,11 +47,13 @@ struct setup_job {
 	struct cd_setup *setup;
 	struct cd_token token;
 	char address[CD_ADDRESS_MAX]; /* join: of the member */
+	struct cd_founder founder;
 	bool restored; /* create: from a backup */
 	int rc;
 	char error[1024];
 };
 
+/* NULL: the caller is not allowed, and the error was sent. */
 static struct setup_job *setup_job_new(struct cd *cd, struct cd_ipc_call *call)
 {
 	struct setup_job *job = calloc(1, sizeof(*job));
@@ -58,7 +62,11 @@ static struct setup_job *setup_job_new(struct cd *cd, struct cd_ipc_call *call)
 		abort();
 	job->cd = cd;
 	job->call = call;
-	return job;
+	if (cd_founder_take(call, &job->founder))
+		return job;
+	cd_setup_free(job->setup);
+	free(job);
+	return NULL;
 }
 
 /* Refuses if this node is a member or is becoming one. */
@@ -90,6 +98,17 @@ static void setup_fail(struct setup_job *job)
 	setup_end(job);
 }
 
+static void setup_succeed(struct setup_job *job, const char *text)
+{
+	json_t *reply = json_pack("{s:b s:i s:s s:s}", "ok", 1, "job", 0, "state", "done", "text", text);
+
+	for (unsigned i = 0; i < CD_ROLES; i++)
+		if (strcmp(cd_role_names[i], CL_TLS_ROLE_CONSOLE) == 0)
+			cd_founder_report(&job->founder, job->call, job->setup->roles[i].cert, reply);
+	cd_ipc_reply(job->call, reply);
+	setup_end(job);
+}
+
 /* ---- create --------------------------------------------------------------------------------- */
 
 static void conf_self(struct cd_setup *setup)
@@ -117,6 +136,8 @@ static void create_run(struct cd_job *base)
 			 strerror(-job->rc));
 	else
 		job->rc = cd_setup_apply(setup, job->error, sizeof(job->error));
+	if (job->rc == 0)
+		cd_founder_promote(&job->founder);
 }
 
 static void create_done(struct cd_job *base)
@@ -167,9 +188,9 @@ static void create_done(struct cd_job *base)
 	}
 	cd_ports_listen(cd);
 	cl_notice("cluster %s created; this is node %s", cd->self->cluster, cd->self->name);
-	cd_ipc_reply(job->call, json_pack("{s:b s:i s:s s:s}", "ok", 1, "job", 0, "state", "done",
-					  "text", "cluster created"));
-	setup_end(job);
+	/* The other sessions have the admin role only because the node was in no cluster. */
+	cd_sessions_end_except(job->founder.session);
+	setup_succeed(job, "cluster created");
 }
 
 /* The uuid and the CA of a backup.  0 or -EBADMSG. */
@@ -214,6 +235,8 @@ void cd_cluster_create(struct cd *cd, struct cd_ipc_call *call, const json_t *re
 		return;
 	}
 	job = setup_job_new(cd, call);
+	if (!job)
+		return;
 	job->job = (struct cd_job){ .run = create_run, .done = create_done };
 	snprintf(job->setup->self.cluster, CL_NAME_MAX, "%s", name);
 	job->setup->self.id = 1;
@@ -351,6 +374,7 @@ static void join_run(struct cd_job *base)
 	if (job->rc == 0)
 		job->rc = cd_setup_apply(job->setup, job->error, sizeof(job->error));
 	if (job->rc == 0) {
+		cd_founder_promote(&job->founder);
 		job->rc = cd_setup_commit(job->setup);
 		if (job->rc < 0)
 			snprintf(job->error, sizeof(job->error), "%s: %s",
@@ -377,9 +401,9 @@ static void join_done(struct cd_job *base)
 	}
 	cd_ports_listen(cd);
 	cl_notice("joined cluster %s as node %s", cd->self->cluster, cd->self->name);
-	cd_ipc_reply(job->call, json_pack("{s:b s:i s:s s:s}", "ok", 1, "job", 0, "state", "done",
-					  "text", "joined the cluster; synchronizing the cluster state"));
-	setup_end(job);
+	/* No session has passed this cluster's grants and second factors, not even the founder's. */
+	cd_sessions_end_except("");
+	setup_succeed(job, "joined the cluster; synchronizing the cluster state");
 }
 
 /*
@@ -412,11 +436,14 @@ static void leave_done(struct cd_job *base)
 
 void cd_cluster_join(struct cd *cd, struct cd_ipc_call *call, const json_t *request)
 {
-	const char *address = cd_field_text(request, "address");
+	const char *address = cd_field_text(request, "address"), *token = cd_field_text(request, "token");
+	struct cd_join_information information;
 	struct setup_job *job;
 
 	if (cd->admission->outside.sure && !cd->admission->busy_setup) {
 		job = setup_job_new(cd, call);
+		if (!job)
+			return;
 		job->job = (struct cd_job){ .run = leave_run, .done = leave_done };
 		cd->admission->busy_setup = true;
 		cd_pool_submit(cd->work, &job->job);
@@ -424,15 +451,26 @@ void cd_cluster_join(struct cd *cd, struct cd_ipc_call *call, const json_t *requ
 	}
 	if (!setup_allowed(cd, call))
 		return;
+	if (cd_join_information_parse(token, &information) == 0) {
+		token = information.token;
+		address = address[0] ? address : information.address;
+	} else if (!address[0]) {
+		cd_ipc_reply_error(call, EINVAL,
+				   "the join information is damaged or truncated: expected the complete text "
+				   "HF1-...@ADDRESS, or a token and a member's address");
+		return;
+	}
 	if (!cd_address_valid(address)) {
 		cd_ipc_reply_error(call, EINVAL, "'%.60s' is not a numeric IP address of a member",
 				   address);
 		return;
 	}
 	job = setup_job_new(cd, call);
+	if (!job)
+		return;
 	job->job = (struct cd_job){ .run = join_run, .done = join_done };
 	snprintf(job->address, sizeof(job->address), "%s", address);
-	if (cd_token_decode(cd_field_text(request, "token"), &job->token) < 0) {
+	if (cd_token_decode(token, &job->token) < 0) {
 		job->rc = -EBADMSG;
 		snprintf(job->error, sizeof(job->error),
 			 "the token is damaged or truncated: expected the complete text that "
@@ -449,6 +487,19 @@ void cd_cluster_join(struct cd *cd, struct cd_ipc_call *call, const json_t *requ
 		setup_fail(job);
 	else
 		cd_pool_submit(cd->work, &job->job);
+}
+
+void cd_cluster_choices(const struct cd *cd, json_t *summary)
+{
+	char name[CL_NAME_MAX], error[256] = "the host name cannot be read";
+
+	if (cd_host_status(cd).no_room || (cd_state(cd) && !cd->admission->outside.sure))
+		return;
+	if (cd_setup_node_name(name, error, sizeof(error)) == 0)
+		json_object_set_new(summary, "host_name", json_string(name));
+	else
+		json_object_set_new(summary, "host_name_error", json_string(error));
+	json_object_set_new(summary, "addresses", cd_setup_addresses());
 }
 
 /* ---- the state changes ---------------------------------------------------------------------- */

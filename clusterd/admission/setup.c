@@ -5,6 +5,7 @@
 #include <arpa/inet.h>
 #include <errno.h>
 #include <ifaddrs.h>
+#include <limits.h>
 #include <net/if.h>
 #include <netdb.h>
 #include <stdio.h>
@@ -161,6 +162,65 @@ static bool bridge_like(const char *name)
 	return access(path, F_OK) == 0 || strncmp(name, "hf", 2) == 0;
 }
 
+/* False: no IP address, or a link-local one. */
+static bool address_text(const struct ifaddrs *ifa, char out[CD_ADDRESS_MAX])
+{
+	int family = ifa->ifa_addr ? ifa->ifa_addr->sa_family : 0;
+
+	return (family == AF_INET || family == AF_INET6) &&
+	       !getnameinfo(ifa->ifa_addr, family == AF_INET ? sizeof(struct sockaddr_in) : sizeof(struct sockaddr_in6), out,
+			    CD_ADDRESS_MAX, NULL, 0, NI_NUMERICHOST) &&
+	       !strchr(out, '%');
+}
+
+/* The NIC of the default route with the lowest metric.  Without such a route, out is unchanged. */
+static void default_nic(int family, char out[IF_NAMESIZE])
+{
+	FILE *routes = fopen(family == AF_INET ? "/proc/net/route" : "/proc/net/ipv6_route", "re");
+	char line[256], nic[IF_NAMESIZE], metric[16], mask[16];
+	unsigned long lowest = ULONG_MAX;
+
+	while (routes && fgets(line, sizeof(line), routes)) {
+		int fields = family == AF_INET ? sscanf(line, "%15s %*s %*s %*s %*s %*s %15s %15s", nic, metric, mask) :
+						 sscanf(line, "%*s %15s %*s %*s %*s %15s %*s %*s %*s %15s", mask, metric, nic);
+		unsigned long cost;
+
+		/* IPv6 lists its unreachable default route on lo. */
+		if (fields != 3 || mask[strspn(mask, "0")] || strcmp(nic, "lo") == 0)
+			continue;
+		cost = strtoul(metric, NULL, family == AF_INET ? 10 : 16);
+		if (cost < lowest) {
+			lowest = cost;
+			memcpy(out, nic, IF_NAMESIZE);
+		}
+	}
+	if (routes)
+		fclose(routes);
+}
+
+json_t *cd_setup_addresses(void)
+{
+	json_t *addresses = json_array();
+	char nic[IF_NAMESIZE] = "", text[CD_ADDRESS_MAX];
+	struct ifaddrs *list;
+	size_t first = 0;
+
+	if (getifaddrs(&list) < 0)
+		return addresses;
+	default_nic(AF_INET, nic);
+	if (!nic[0])
+		default_nic(AF_INET6, nic);
+	for (const struct ifaddrs *ifa = list; ifa; ifa = ifa->ifa_next) {
+		const bool is_default = strcmp(ifa->ifa_name, nic) == 0;
+
+		if (!(ifa->ifa_flags & IFF_LOOPBACK) && address_text(ifa, text))
+			json_array_insert_new(addresses, is_default ? first++ : json_array_size(addresses),
+					      json_pack("{s:s s:s s:b}", "address", text, "nic", ifa->ifa_name, "default_route", is_default));
+	}
+	freeifaddrs(list);
+	return addresses;
+}
+
 int cd_setup_address(const char *given, char out[CD_ADDRESS_MAX], char *error, size_t cap_bytes)
 {
 	struct ifaddrs *list, *ifa;
@@ -175,13 +235,7 @@ int cd_setup_address(const char *given, char out[CD_ADDRESS_MAX], char *error, s
 		int family = ifa->ifa_addr ? ifa->ifa_addr->sa_family : 0;
 		bool mine;
 
-		if (family != AF_INET && family != AF_INET6)
-			continue;
-		if (getnameinfo(ifa->ifa_addr,
-				family == AF_INET ? sizeof(struct sockaddr_in) :
-						    sizeof(struct sockaddr_in6),
-				text, sizeof(text), NULL, 0, NI_NUMERICHOST) ||
-		    strchr(text, '%'))
+		if (!address_text(ifa, text))
 			continue;
 		mine = given[0] ? strcmp(given, text) == 0 :
 				  family == AF_INET && !(ifa->ifa_flags & IFF_LOOPBACK) &&

@@ -36,5 +36,7 @@ int cd_setup_node_name(char out[CL_NAME_MAX], char *error, size_t cap_bytes);
  * loopback, not a bridge's or VM's).  0 or -errno with the choice in error.
  */
 int cd_setup_address(const char *given, char out[CD_ADDRESS_MAX], char *error, size_t cap_bytes);
+/* What cd_setup_address() can be given, as [{address, nic, default_route}]; those of the default route's NIC come first. */
+json_t *cd_setup_addresses(void);
 
 #endif

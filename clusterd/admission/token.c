@@ -10,6 +10,7 @@
 #define TOKEN_PREFIX  "HF1-"
 #define TOKEN_BYTES   288u
 #define TOKEN_VERSION 2
+#define SPACE	      " \t\r\n"
 
 static const char alphabet[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
 
@@ -94,6 +95,23 @@ int cd_token_decode(const char *text, struct cd_token *ret_token)
 	    !token.port)
 		return -EBADMSG;
 	*ret_token = token;
+	return 0;
+}
+
+int cd_join_information_parse(const char *text, struct cd_join_information *ret_information)
+{
+	const char *token = text + strspn(text, SPACE);
+	const size_t token_len = strcspn(token, "@" SPACE);
+	const char *address = token + token_len + (token[token_len] == '@');
+	const size_t address_len = strcspn(address, "@" SPACE);
+	const char *rest = address + address_len;
+
+	if (!token_len || token_len >= sizeof(ret_information->token) || !address_len ||
+	    address_len >= sizeof(ret_information->address) || rest[strspn(rest, SPACE)])
+		return -EBADMSG;
+	memset(ret_information, 0, sizeof(*ret_information));
+	memcpy(ret_information->token, token, token_len);
+	memcpy(ret_information->address, address, address_len);
 	return 0;
 }
 

@@ -35,6 +35,16 @@ int cd_token_encode(const struct cd_token *token, char out[CD_TOKEN_TEXT_MAX]);
 /* -EBADMSG for anything that encode would not have made. */
 int cd_token_decode(const char *text, struct cd_token *ret_token);
 
+/* The join information is TOKEN@ADDRESS: all that a new node needs, as one text to paste. */
+#define CD_JOIN_INFORMATION_FORMAT "%s@%s"
+
+struct cd_join_information {
+	char token[CD_TOKEN_TEXT_MAX], address[64];
+};
+
+/* Ignores white space around the text, and checks neither part.  0 or -EBADMSG. */
+int cd_join_information_parse(const char *text, struct cd_join_information *ret_information);
+
 /*
  * Expired if either clock says so: the wall clock may be set back or have stopped, and CLOCK_BOOTTIME stops while
  * a hypervisor pauses the machine.

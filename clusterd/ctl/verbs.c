@@ -165,8 +165,12 @@ int ctl_cluster_join(struct ctl *ctl)
 
 	if (!ctl->token)
 		return ctl_usage_error(ctl, "--token is needed");
+	if (ctl->argc > 1)
+		return ctl_usage_error(ctl, "expected at most one ADDRESS");
+	if (!ctl->argc && !strchr(ctl->token, '@'))
+		return ctl_usage_error(ctl, "ADDRESS is needed, unless --token is the join information (TOKEN@ADDRESS)");
 	request = ctl_request_new("cluster-join");
-	ctl_request_set(request, "address", ctl->argv[0]);
+	ctl_request_set(request, "address", ctl->argc ? ctl->argv[0] : NULL);
 	ctl_request_set(request, "token", ctl->token);
 	ctl_request_set(request, "own_address", ctl->address);
 	return setup(ctl, request, "joined");

@@ -130,7 +130,7 @@ static void ask(struct cd *cd, struct cl_ctl_request req, const json_t *msg, con
 		role = CD_ROLE_OPERATOR;
 	changes = verb && cd_verb_changes(verb, request);
 	admin = role == CD_ROLE_ADMIN || (changes && caller->unnamed);
-	own->access = (struct cd_access){ .restricted = !admin, .data = data };
+	own->access = (struct cd_access){ .restricted = !admin, .user = caller->user, .session = cd_field_text(msg, "session"), .data = data };
 	if (changes && !admin && !cd_role_may_change(role, verb->name)) {
 		cd_audit(call, request);
 		cd_ipc_reply_error(call, EACCES, "%s requires the %s role", verb->name,

@@ -12,11 +12,13 @@
 #include "clusterd/access/audit_log.h"
 #include "clusterd/access/sessions.h"
 #include "clusterd/access/tokens.h"
+#include "clusterd/admission/admission.h"
 #include "clusterd/requests/access/access_requests.h"
 #include "clusterd/system/exec.h"
 #include "clusterd/system/node_file.h"
 #include "clusterd/system/paths.h"
 #include "clusterd/system/pki_gnutls.h"
+#include "common/cl_account.h"
 #include "common/cl_cleanup.h"
 #include "common/cl_log.h"
 #include "common/cl_text.h"
@@ -187,6 +189,33 @@ static void rights_decide(struct login *l)
 		login_accept(l);
 }
 
+/* On a node in no cluster. A directory may map another spelling to a local account's name. */
+static void first_run_decide(struct login *l, bool renamed)
+{
+	if (renamed || !cl_account_is_local_admin(CL_ACCOUNT_DIR, l->user)) {
+		login_refuse(l, EACCES,
+			     "this node is not in a cluster: only " CL_ACCOUNT_LOCAL_ADMIN
+			     " can log in");
+		return;
+	}
+	(void)cd_rights_add(&l->rights, CD_ROLE_ADMIN, "");
+	login_accept(l);
+}
+
+/* Without its cluster's state, a member cannot tell who has a second factor. NULL: it can. */
+static const char *state_missing(const struct cd *cd)
+{
+	const struct core_state *st = cd_state(cd);
+
+	if (!st)
+		return cd_host_status(cd).no_room ? "this node's disk is full; try another node"
+						  : NULL;
+	if (st->nodes[cd->self->id].state == CORE_NODE_UNUSED && !cd_outside_text(cd, NULL)[0])
+		return "this node has not received the cluster's state yet; try again, or try "
+		       "another node";
+	return NULL;
+}
+
 static void account_check(struct cd_job *job)
 {
 	struct login *l = (struct login *)job;
@@ -206,6 +235,7 @@ static void account_checked(struct cd_job *job)
 	struct login *l = (struct login *)job;
 	char *rest = l->answer;
 	const char *first = strsep(&rest, "\n"), *user = strsep(&rest, "\n");
+	const char *missing = state_missing(l->cd);
 
 	l->memberships = rest ? strsep(&rest, "\n") : "";
 	l->stamp = rest ? strsep(&rest, "\n") : "";
@@ -224,10 +254,17 @@ static void account_checked(struct cd_job *job)
 	} else if (user && (strlen(user) >= sizeof(l->user) || !cl_utf8_valid(user))) {
 		login_refuse(l, EACCES,
 			     "the account's full name is not UTF-8 text of up to 63 bytes");
+	} else if (missing) {
+		login_refuse(l, EAGAIN, missing);
 	} else {
-		if (user && user[0])
+		const bool renamed = user && user[0] && strcmp(user, l->user) != 0;
+
+		if (renamed)
 			memcpy(l->user, user, strlen(user) + 1);
-		rights_decide(l);
+		if (cd_state(l->cd))
+			rights_decide(l);
+		else
+			first_run_decide(l, renamed);
 	}
 }
 
@@ -247,12 +284,6 @@ void cd_login(struct cd *cd, struct cl_ctl_server *server, struct cl_ctl_request
 	if (running[recheck] >= LOGINS_MAX) {
 		cl_ctl_reply_error(server, req, EAGAIN,
 				   "too many logins at once: try again in a few seconds");
-		return;
-	}
-	/* Without its state, a member cannot tell who has a second factor. */
-	if (!st && cd_host_status(cd).no_room) {
-		cl_ctl_reply_error(server, req, EAGAIN,
-				   "this node's disk is full; try another node");
 		return;
 	}
 	l = malloc(sizeof(*l));

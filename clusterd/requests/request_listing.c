@@ -5,6 +5,7 @@
 #include <errno.h>
 #include <string.h>
 
+#include "clusterd/admission/admission.h"
 #include "clusterd/balance/progress.h"
 #include "clusterd/requests/request.h"
 #include "clusterd/requests/tolerance_view.h"
@@ -39,6 +40,7 @@ void cd_request_summary(struct cd *cd, struct cd_ipc_call *call, const json_t *r
 		if (st->netdefs[i].kind <= CORE_NETDEF_NETWORK)
 			json_object_set_new(bridges, st->netdefs[i].name, json_true());
 	json_object_set_new(summary, "bridges", bridges);
+	cd_cluster_choices(cd, summary);
 	cd_ipc_reply(call, summary);
 }
 

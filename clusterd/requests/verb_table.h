@@ -27,7 +27,7 @@ CTL_COMMAND(ctl_cluster_create, "cluster create NAME [--address A] [--token-ms M
 CD_REQUEST("cluster-token", false, "name:s", cd_cluster_token)
 CTL_COMMAND(ctl_cluster_token, "cluster token [--name NODE]")
 CD_REQUEST("cluster-join", true, "address:s token:s own_address:s", cd_cluster_join)
-CTL_COMMAND(ctl_cluster_join, "cluster join ADDRESS --token T [--address OWN]")
+CTL_COMMAND(ctl_cluster_join, "cluster join [ADDRESS] --token T [--address OWN]")
 CD_REQUEST("summary", true, "", cd_request_summary)
 CD_REQUEST("status", true, "vm:s", cd_request_status)
 CTL_COMMAND(ctl_cluster_status, "cluster status [--watch]")

@@ -161,7 +161,7 @@ int cd_console_keys(bool cut, char *error, size_t cap_bytes)
 	cd_path(dir, sizeof(dir), CD_DIR_STATE, "tls");
 	pthread_mutex_lock(&creds_lock);
 	if (creds)
-		rc = cl_tls_creds_reload(creds, dir, &text);
+		rc = cl_tls_creds_reload(creds, creds_dir ? creds_dir : dir, &text);
 	if (creds && rc == 0 && cut)
 		(void)cl_tls_creds_cut(creds);
 	pthread_mutex_unlock(&creds_lock);

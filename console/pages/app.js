@@ -7,6 +7,7 @@ import * as create from "/create.js";
 import { h, patch } from "/dom.js";
 import * as drill from "/drill.js";
 import * as events from "/events.js";
+import * as firstRun from "/first-run.js";
 import { span } from "/format.js";
 import * as importing from "/import.js";
 import { live, start, stop } from "/live.js";
@@ -68,6 +69,7 @@ function connecting() {
 }
 
 function outsider(s) {
+  if (s.addresses) return firstRun.view({ status: s });
   return [h("h1", { tabindex: -1 }, s.state === "no-room" ? "This node is inactive" : "This node is not in a cluster"),
     h("p", null, s.trouble || "Run clusterctl cluster create or clusterctl cluster join.")];
 }
@@ -85,7 +87,7 @@ function draw() {
     return;
   }
   document.title = `${where.page.title(where)} – ${s?.cluster || "Holdfast"}`;
-  patch(main, wrap(where.page === account ? account.view() : !s ? connecting() : ["not-in-cluster", "no-room"].includes(s.state) ? outsider(s)
+  patch(main, wrap(where.page === account ? account.view() : !s ? connecting() : ["not-in-cluster", "no-room"].includes(s.state) || s.addresses ? outsider(s)
     : where.page.view({ status: s, live, name: where.name, tab: where.tab, redraw })));
 }
 

@@ -15,13 +15,14 @@ export const nodeTable = (s) => table("Nodes", [
   ["Version", (n) => n.version], ["Reason", (n) => n.reason, "why"],
 ], s.nodes, "The cluster has no nodes.");
 
-const joinSteps = (name, { token, address, expires_s }) => infoDialog(`Add node ${name}`, h("ol", { class: "instructions" },
+const joinSteps = (name, { join_information, expires_s }) => infoDialog(`Add node ${name}`, h("ol", { class: "instructions" },
   h("li", null, `Install Holdfast on ${name}. Connect the node to the same LUNs and create the same bridges as on the other nodes.`),
-  h("li", null, `Within ${span(expires_s * 1000)}, run this command as root on ${name}:`, h("code", { class: "copy" }, `clusterctl cluster join ${address} --token ${token}`)),
+  h("li", null, `Within ${span(expires_s * 1000)}, open https://${name}:7403/, choose Join cluster, and paste this join information:`, h("code", { class: "copy" }, join_information),
+    "In a shell, give the same text to clusterctl cluster join --token."),
   h("li", null, "When the node is listed as up, run Cluster > Validation.")));
 
-const add = () => formDialog({ title: "Add node", does: "Create join command",
-  fields: [{ key: "name", label: "Host name", required: true, help: "The new node's short host name. Only that node can use the join command" }],
+const add = () => formDialog({ title: "Add node", does: "Create join information",
+  fields: [{ key: "name", label: "Host name", required: true, help: "The new node's short host name. Only that node can use the join information" }],
   submit: async ({ name }) => joinSteps(name, await ask("cluster-token", { name })) });
 
 export const view = ({ status: s }) => [heading(title(), adminActions(button("Add node…", add, { class: "primary" }))), nodeTable(s)];

@@ -224,11 +224,14 @@ REPLY("session", "user:s role:admin|operator|view csrf:s limited:b totp:off|on|r
       " spare?:Spare balance?:~Balancer leases?:[]Lease pulses?:Pulses" \
       " certificate?:~ConsoleCertificate drill?:DrillSummary"
 REPLY("status", STATUS)
-REPLY("summary", STATUS " bridges:{}b")
+TYPE("OwnAddress", "address:s nic:s default_route:b")
+REPLY("summary", STATUS " bridges:{}b host_name?:s host_name_error?:s addresses?:[]OwnAddress")
 REPLY("vm-list", "vms:[]VmRow next:~i")
 REPLY("vm-show", "vm:Vm")
-REPLY("cluster-join", "job?:i state?:s text?:s restarts?:b")
-REPLY("cluster-token", "token:s address:s expires_s:i")
+#define FOUNDER " fingerprint?:s added_to_group?:s warning?:s"
+REPLY("cluster-create", "job:i state:running|done text:s unit_warnings?:[]Problem" FOUNDER)
+REPLY("cluster-join", "job?:i state?:s text?:s restarts?:b" FOUNDER)
+REPLY("cluster-token", "token:s address:s join_information:s expires_s:i")
 REPLY("cluster-balance", "seconds:i waits:s nodes:[]NodeLoad moves:[]Move more:b job?:i")
 REPLY("notify-list", "receivers:[]Recipient")
 REPLY("notify-test", "results:[]Recipient")

@@ -12,7 +12,7 @@ BROWSER = ["/usr/bin/python3", f"{TOP}/tests/lab/console/browser.py"]  # with De
 NOVNC = os.environ.get("HF_NOVNC", "/usr/share/novnc")
 LISTENS = "grep -q ':1CEB ' /proc/net/tcp /proc/net/tcp6"
 
-USERS = """set -e
+ACCOUNTS = """set -e
 useradd --system --no-create-home holdfast-console
 groupadd --system holdfast-admin
 groupadd --system holdfast-view
@@ -22,7 +22,8 @@ useradd --no-create-home --groups holdfast-operator otto
 useradd --no-create-home --groups holdfast-view victor
 printf 'alice:ecila\\notto:ecila\\nvictor:ecila\\n' | chpasswd
 cp /shared/console/pam /etc/pam.d/holdfast
-mkdir /run/keys
+"""
+USERS = ACCOUNTS + """mkdir /run/keys
 for file in ca.pem console.pem console.key; do cp /var/lib/holdfast/tls/$file /run/keys; done
 chmod 400 /run/keys/*
 chown -R holdfast-console /run/keys

@@ -6,7 +6,7 @@ CLEANFILES += %D%/boot.bin
 
 test_scripts += %D%/lint.py
 dist_check_SCRIPTS += %D%/walk.py
-EXTRA_DIST += %D%/README.md %D%/boot.S %D%/day_one.py %D%/equipment.py %D%/example.py %D%/pages.py
+EXTRA_DIST += %D%/README.md %D%/boot.S %D%/browser_day.py %D%/day_one.py %D%/day_one_browser.py %D%/equipment.py %D%/example.py %D%/pages.py
 
 .PHONY: manual manual-programs
 manual-programs: operations-programs %D%/boot.bin

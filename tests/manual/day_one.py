@@ -5,6 +5,7 @@
 usage: day_one.py [--packages DIRECTORY] [--keep] [--from-line N]
 """
 import argparse
+import contextlib
 import ctypes
 import hashlib
 import os
@@ -67,22 +68,30 @@ class Servers(Cluster):
         return next(vm for vm in self.status()["vms"] if vm["name"] == name)
 
 
-def install(servers, commands, packages):
-    """Lab nodes reach no mirror, so apt runs in n1's disk before its boot; n2, n3 are clones."""
+def install(servers, commands, packages, suite="trixie", before=""):
+    """Lab nodes reach no mirror, so apt runs in n1's disk before its boot; n2, n3 are clones.
+
+    The shell line `before` runs first. Returns what the commands have printed.
+    """
     with tempfile.TemporaryDirectory() as work:
-        subprocess.run([pages.ROOT / "packaging/make-repository", "--suite", "trixie",
+        subprocess.run([pages.ROOT / "packaging/make-repository", "--suite", suite,
                         *(["--packages", packages] if packages else []), f"{work}/srv/holdfast"],
                        env=os.environ | {"XDG_CONFIG_HOME": work}, check=True)
         files = subprocess.check_output(["tar", "-c", "-C", work, "srv"])
     lab("up", "--nodes", "3", "--luns", "1", "--init", "systemd", "--off")
-    script = "\n".join([FRESH, *(c.text for c in commands), "rm -f /etc/machine-id; apt clean"])
-    subprocess.run([LAB, "chroot", "n1", "--", "sh", "-exc", script], input=files, check=True)
+    script = "\n".join([FRESH, before, *(c.text.replace("trixie", suite) for c in commands),
+                        "rm -f /etc/machine-id; apt clean"])
+    done = subprocess.run([LAB, "chroot", "n1", "--", "sh", "-exc", script], input=files,
+                          stdout=subprocess.PIPE, check=False)
+    print(output := done.stdout.decode(errors="replace"))
+    done.check_returncode()
     for node in servers.nodes[1:]:
         subprocess.run(["cp", "-aT", config.Lab().path("n1"), config.Lab().path(node)], check=True)
     equipment.lab_shell("witness.sh", "share_serve")
     for node in servers.nodes:
         lab("power-on", node)
         servers.shell(node, UNCONFIGURE)
+    return output
 
 
 def esxi_start():
@@ -93,6 +102,17 @@ def esxi_start():
     with open(f"/run/netns/{name}", "rb") as namespace:
         assert ctypes.CDLL(None).setns(namespace.fileno(), 0) == 0
     return fixture.Esx(simulator, ESXI)
+
+
+@contextlib.contextmanager
+def source_serve():
+    """Starts ESXi with the VM crm. Yields the values of the page's words in capitals, and crm."""
+    with contextlib.closing(esxi_start()) as esxi:
+        disk = machine.Disk(Path("tests/manual/boot.bin").read_bytes().ljust(8 << 20, b"\1"))
+        values = {"ESXI": ESXI, "FINGERPRINT": esxi.fingerprint, "PORTALS": SAN,
+                  "EXPORT": f"{SAN}:/", "UPLINK": "eth3", "ACCOUNT": "alice"}
+        values |= {f"SECOND{i}": f"10.77.0.{10 + i}" for i in (1, 2, 3)}
+        yield values, esxi.vm("crm", disks=[disk], nics=["Office"])
 
 
 def follow(servers, commands, values):
@@ -133,23 +153,16 @@ def main():
     parser.add_argument("--from-line", type=int, default=0, help="continue on a lab that is up")
     options = parser.parse_args()
     sys.stdout.reconfigure(line_buffering=True)
-    commands, servers, esxi = list(pages.commands(PAGE, pages.read(PAGE))), Servers(), None
+    commands, servers = list(pages.commands(PAGE, pages.read(PAGE))), Servers()
     try:
         if not options.from_line:
             install(servers, [c for c in commands if c.section == INSTALLATION], options.packages)
-        esxi = esxi_start()
-        disk = machine.Disk(Path("tests/manual/boot.bin").read_bytes().ljust(8 << 20, b"\1"))
-        source = esxi.vm("crm", disks=[disk], nics=["Office"])
         servers.shell("n1", f"printf '%s\\n' {shlex.quote(fixture.PASSWORD)} >{HOME}/esxi-password")
-        values = {"ESXI": ESXI, "FINGERPRINT": esxi.fingerprint, "PORTALS": SAN,
-                  "EXPORT": f"{SAN}:/", "UPLINK": "eth3", "ACCOUNT": "alice"}
-        values |= {f"SECOND{i}": f"10.77.0.{10 + i}" for i in (1, 2, 3)}
-        follow(servers, [c for c in commands
-                         if c.section != INSTALLATION and c.line >= options.from_line], values)
-        outcome_check(servers, source)
+        with source_serve() as (values, source):
+            follow(servers, [c for c in commands
+                             if c.section != INSTALLATION and c.line >= options.from_line], values)
+            outcome_check(servers, source)
     finally:
-        if esxi:
-            esxi.close()
         if not options.keep:
             lab("down")
 

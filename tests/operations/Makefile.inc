@@ -73,7 +73,7 @@ operations-space: operations-stage csv_extents_contract
 	$(srcdir)/%D%/filesystem.py $(STAGE) pinned quick_chain backing_away held_faults uncommitted
 	$(srcdir)/%D%/filesystem.py $(STAGE) protected_lun fragmented extent_limit rebooted_client_cannot_attach
 
-EXTRA_DIST += %D%/integrations.py %D%/integration tests/lab/console/browser_access.py
+EXTRA_DIST += %D%/first_run.py %D%/integrations.py %D%/integration tests/lab/console/browser_access.py
 
 EXTRA_DIST += %D%/firmware.py
 .PHONY: operations-firmware

@@ -259,8 +259,10 @@ def volume_forms(p):
 
 def cluster_forms(p):
     p.go("nodes")
-    fill(p, "Add node…", "Create join command", name="n4")
-    p.says("clusterctl cluster join 10.99.0.1 --token ")
+    fill(p, "Add node…", "Create join information", name="n4")
+    p.until("the join information is shown", lambda: [
+        text for text in p.texts("code.copy")
+        if text.startswith("HF1-") and text.endswith("@10.99.0.1")])
     p.shots("add-node")
     p.press("Close", "dialog")
     p.go("cluster")

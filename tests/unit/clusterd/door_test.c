@@ -1,9 +1,12 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* The web console's socket: who may come in, on whose behalf it asks, how a password is checked, and what the log says then. */
+#include "clusterd/access/sessions.h"
 #include "clusterd/access/tokens.h"
+#include "clusterd/admission/admission.h"
 #include "clusterd/requests/access/access_requests.h"
 #include "clusterd/requests/outside.h"
 #include "clusterd/requests/request.h"
+#include "clusterd/system/node_file.h"
 #include "common/cl_ctl.h"
 #include "common/cl_log.h"
 #include "tests/unit/unit.h"
@@ -19,7 +22,9 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-static struct cd cd;
+static struct cd_node_file self = { .id = 1, .name = "n1" };
+static struct cd cd = { .self = &self };
+static struct core_state member, *_Atomic state = &member;
 static char dir[] = "/tmp/holdfast-door-XXXXXX", sock[64];
 
 const struct core_token *cd_api_token_find(const struct cd *daemon, const char *secret)
@@ -34,7 +39,12 @@ bool cd_api_tokens_current(const struct cd *daemon)
 
 const struct core_state *cd_state(const struct cd *daemon)
 {
-	return NULL;
+	return state;
+}
+
+const char *cd_outside_text(const struct cd *daemon, bool *ret_sure)
+{
+	return "";
 }
 
 struct cd_host_status cd_host_status(const struct cd *daemon)
@@ -202,6 +212,41 @@ static void test_login(void)
 	CU_ASSERT_FALSE(admin);
 }
 
+static void test_first_run(void)
+{
+	bool admin;
+
+	/* Root is a local account on every machine, and the other names are those of a directory. */
+	file("login-check", 0700,
+	     "#!/bin/sh\nset -- $(tr '\\0' ' ')\ncase $1 in root | ROOT) printf 'none\\nroot\\n' ;; *) echo admin ;; esac\n");
+	CU_ASSERT_EQUAL(login("root", "x", &admin), -EACCES);
+	CU_ASSERT_EQUAL(login("ann@example.com", "x", &admin), 0);
+	state = NULL;
+	CU_ASSERT_EQUAL(login("root", "x", &admin), 0);
+	CU_ASSERT_TRUE(admin);
+	CU_ASSERT_EQUAL(login("ROOT", "x", &admin), -EACCES);
+	CU_ASSERT_EQUAL(login("ann@example.com", "x", &admin), -EACCES);
+	/* A node that has just joined does not know the second factors yet. */
+	member.nodes[self.id].state = CORE_NODE_UNUSED;
+	state = &member;
+	CU_ASSERT_EQUAL(login("ann@example.com", "x", &admin), -EAGAIN);
+}
+
+/* Also a session that clusterd hears of only after the join. */
+static void test_sessions_end(void)
+{
+	static const char founder[] = "0000000000000001", other[] = "0000000000000002", unreported[] = "0000000000000003";
+	json_auto_t *report = json_pack("[{s:s} {s:s} {s:s s:i}]", "id", founder, "id", other, "id", unreported, "age_ms", 3600000);
+
+	cd_session_add(founder, "root", "", "admin");
+	cd_session_add(other, "root", "", "admin");
+	cd_sessions_end_except(founder);
+	json_decref(cd_sessions_report(report));
+	CU_ASSERT_FALSE(cd_session_is_ended(founder));
+	CU_ASSERT_TRUE(cd_session_is_ended(other));
+	CU_ASSERT_TRUE(cd_session_is_ended(unreported));
+}
+
 /* The socket's folder lets everybody look, its mode nobody but root and the console. */
 static void test_others(void)
 {
@@ -231,6 +276,8 @@ static void test_door(void)
 	CU_ASSERT_PTR_NOT_NULL_FATAL(mkdtemp(dir));
 	setenv("HOLDFAST_RUN_DIR", dir, 1);
 	setenv("HOLDFAST_LIBEXEC_DIR", dir, 1);
+	setenv("HOLDFAST_STATE_DIR", dir, 1);
+	member.nodes[self.id].state = CORE_NODE_UP;
 	snprintf(sock, sizeof(sock), "%s/console.sock", dir);
 	snprintf(path, sizeof(path), "%s/log", dir);
 	fd = open(path, O_WRONLY | O_CREAT | O_APPEND, 0600);
@@ -246,6 +293,8 @@ static void test_door(void)
 	test_others();
 	test_ask();
 	test_login();
+	test_first_run();
+	test_sessions_end();
 	cd_loop_calls_add(cd.calls, stop, NULL);
 	pthread_join(thread, NULL);
 	snprintf(command, sizeof(command), "rm -rf %s", dir);

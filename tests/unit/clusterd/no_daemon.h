@@ -83,6 +83,10 @@ const json_t *cd_csvd_paths(const struct cd *d, const char *name)
 	return NULL;
 }
 
+void cd_cluster_choices(const struct cd *d, json_t *summary)
+{
+}
+
 const char *cd_outside_text(const struct cd *d, bool *ret_sure)
 {
 	if (ret_sure)

@@ -95,5 +95,22 @@ static void test_expired(void)
 	CU_ASSERT_FALSE(cd_token_expired(until, until_boot, given - day, 6000));
 }
 
+static void test_information(void)
+{
+	static const char *const bad[] = { "", "@", "HF1-A", "HF1-A@", "@10.0.0.1", "HF1-A 10.0.0.1", "HF1-A@ 10.0.0.1", "HF1-A@a@b", "HF1-A@a b" };
+	struct cd_join_information information;
+	char lots[CD_TOKEN_TEXT_MAX + 3];
+
+	CU_ASSERT_EQUAL(cd_join_information_parse(" \nHF1-A@fd00::1\r\n", &information), 0);
+	CU_ASSERT_STRING_EQUAL(information.token, "HF1-A");
+	CU_ASSERT_STRING_EQUAL(information.address, "fd00::1");
+	for (unsigned i = 0; i < CL_ARRAY_LEN(bad); i++)
+		CU_ASSERT_EQUAL(cd_join_information_parse(bad[i], &information), -EBADMSG);
+	snprintf(lots, sizeof(lots), "%0*d@a", (int)CD_TOKEN_TEXT_MAX, 0);
+	CU_ASSERT_EQUAL(cd_join_information_parse(lots, &information), -EBADMSG);
+	snprintf(lots, sizeof(lots), "a@%0*d", (int)sizeof(information.address), 0);
+	CU_ASSERT_EQUAL(cd_join_information_parse(lots, &information), -EBADMSG);
+}
+
 UNIT_MAIN("token", { "round trip", test_round_trip }, { "longest", test_longest }, { "damaged", test_damaged },
-	  { "foreign", test_foreign }, { "expired", test_expired })
+	  { "foreign", test_foreign }, { "expired", test_expired }, { "join information", test_information })

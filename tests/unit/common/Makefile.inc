@@ -44,3 +44,7 @@ cl_system_test_LDADD = libcommon_io.a $(CUNIT_LIBS)
 test_programs += cl_reason_test
 cl_reason_test_SOURCES = %D%/cl_reason_test.c
 cl_reason_test_LDADD = $(COMMON_LIBS) $(CUNIT_LIBS)
+
+test_programs += cl_account_test
+cl_account_test_SOURCES = %D%/cl_account_test.c
+cl_account_test_LDADD = $(COMMON_LIBS) $(CUNIT_LIBS)

@@ -22,17 +22,19 @@ cp /usr/lib/systemd/system/*.target "$units"
 mkdir -p "$root/bin" "$root/etc" "$root/usr/sbin"
 # what the units start: a program of that name is enough
 sed -n 's|^Exec[A-Za-z]*=[-+]*\(/[^ ]*\).*|\1|p' "$units"/clusterd*.service "$units"/holdfast-*.service | sort -u > "$root/programs"
-[ "$(grep -c holdfast/ "$root/programs")" = 7 ] || say "the units start $(tr '\n' ' ' < "$root/programs")"
+[ "$(grep -c holdfast/ "$root/programs")" = 8 ] || say "the units start $(tr '\n' ' ' < "$root/programs")"
 while read -r program; do
 	mkdir -p "$root/${program%/*}"
 	[ -e "$root$program" ] || { echo '#!/bin/sh' > "$root$program" && chmod 755 "$root$program"; }
 done < "$root/programs"
+for program in gpasswd rm; do install -D /dev/null "$root/usr/bin/$program"; done
 printf '[Service]\nExecStart=/usr/sbin/holdfast-host\n' > "$units/corosync.service"
 
 verify() {  # anything that is said of a unit of ours
 	systemd-analyze verify --man=no --root="$root" "$units/clusterd.service" "$units/clusterd-drain.service" \
 		"$units/clusterd-resume.service" "$units/holdfast-csvd.service" "$units/holdfast-vms.service" "$units/holdfast-devices.service" "$units/holdfast-resource@ip.service" \
 		"$units/holdfast-appliance.service" "$units/corosync.service" "$units/holdfast-console.service" "$units/holdfast-console-keys.path" \
+		"$units/holdfast-console-keys.service" "$units/holdfast-console-admin@alice.service" \
 		"$units/holdfast-ups-shutdown.service" "$units/holdfast-ups-start.service" \
 		"$units/holdfast-probes.socket" "$units/holdfast-probes@1.service" "$units/holdfast-metrics.socket" "$units/holdfast-metrics@1.service" 2>&1 | grep -E 'clusterd|corosync|holdfast'
 }

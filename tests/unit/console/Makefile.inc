@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 test_programs += console_sessions_test console_edge_test
-test_scripts += %D%/duration-test.sh %D%/openapi-test.sh %D%/http-test.py
+test_scripts += %D%/duration-test.sh %D%/openapi-test.sh %D%/http-test.py %D%/keys-test.py
 dist_check_SCRIPTS += %D%/stand_in.py
 
 console_sessions_test_SOURCES = %D%/sessions_test.c
