@@ -98,7 +98,7 @@ room_may() {
 	vms) ret='core system daemon.h host network cpu' ;;
 	volumes) ret='shares core system daemon.h host vms' ;;
 	validate) ret='drill connections iscsi failover health network shares access core system corosync daemon.h host vms volumes' ;;
-	admission) ret='core system corosync daemon.h host vms volumes validate' ;;
+	admission) ret='access core system corosync daemon.h host vms volumes validate' ;;
 	notices) ret='core system daemon.h host vms admission protect' ;;
 	balance) ret='core system daemon.h host vms admission' ;;
 	history) ret='core system daemon.h host vms balance' ;;

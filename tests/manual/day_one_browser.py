@@ -18,6 +18,7 @@ import day_one  # extends the path
 import pages
 
 import browser_day
+from cluster import wait_until
 from lab import Lab, lab
 from native.layered import config
 from vmware import fixture, machine
@@ -82,6 +83,9 @@ def push(servers, what):
                         f"tar -x --no-overwrite-dir --no-same-owner -C {target}; "
                         + "systemctl daemon-reload; " * (what == "all")
                         + f"systemctl restart {units}"], input=archive, check=True)
+    for node in servers.nodes:
+        wait_until(servers.setup_s, "stuck", lambda node=node: "" if servers.shell(
+            node, "ss -Hltn sport 7403") else f"the console of {node} does not listen")
     if what == "all":
         kept("pushed").touch()
 
