@@ -22,6 +22,7 @@ libcommon_io_a_SOURCES = \
 	%D%/cl_tls.h %D%/cl_tls_aead_gnutls.c %D%/cl_tls_aead.h
 libcommon_io_a_SOURCES += %D%/uefi/authorities.c %D%/uefi/authorities.h %D%/uefi/certificates.c %D%/uefi/code.h %D%/uefi/code_lzma.c \
 	%D%/uefi/digest.h %D%/uefi/digest_nettle.c %D%/uefi/nvram.h
+libcommon_io_a_SOURCES += %D%/cl_account.c %D%/cl_account.h
 libcommon_io_a_SOURCES += %D%/cl_reason.c %D%/cl_reason.h
 libcommon_io_a_SOURCES += %D%/cl_delta.c %D%/cl_delta.h
 libcommon_io_a_CFLAGS = $(AM_CFLAGS) $(JANSSON_CFLAGS) $(GNUTLS_CFLAGS)
@@ -30,7 +31,7 @@ libcommon_a_SOURCES += %D%/cl_refill.h
 libcommon_a_SOURCES += %D%/cl_boot.c %D%/cl_boot.h
 libcommon_io_a_SOURCES += %D%/cl_boot_json.c %D%/cl_log_cut.c %D%/cl_log_cut.h
 
-libcommon_io_a_SOURCES += %D%/cl_accounts.h
+libcommon_io_a_SOURCES += %D%/cl_nss.h
 
 # An archive of its own, so that a new commit compiles one object and links no test again.
 noinst_LIBRARIES += libversion.a

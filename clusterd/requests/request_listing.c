@@ -5,6 +5,7 @@
 #include <errno.h>
 #include <string.h>
 
+#include "clusterd/admission/admission.h"
 #include "clusterd/balance/progress.h"
 #include "clusterd/requests/request.h"
 #include "clusterd/requests/tolerance_view.h"
@@ -14,7 +15,7 @@
 #include "clusterd/vms/moves.h"
 
 #define PAGE_BYTES 900000u
-#define ROW_BYTES  800u /* at most, besides the reason, the policy and the volumes */
+#define ROW_BYTES  840u /* at most, besides the reason, the policy and the volumes */
 
 static void set_add(json_t *list, const char *text)
 {
@@ -39,6 +40,7 @@ json_t *cd_listing_summary(struct cd *cd)
 		if (st->netdefs[i].kind <= CORE_NETDEF_NETWORK)
 			json_object_set_new(bridges, st->netdefs[i].name, json_true());
 	json_object_set_new(summary, "bridges", bridges);
+	cd_cluster_choices(cd, summary);
 	return summary;
 }
 
@@ -60,8 +62,11 @@ static json_t *policy_brief(const struct core_vm_policy *policy)
 	memcpy(text, policy->tags, sizeof(text));
 	for (char *rest = text; tags && rest;)
 		json_array_append_new(tags, json_string(strsep(&rest, ",")));
-	return json_pack("{s:o* s:o* s:s*}", "template", flag(policy->template), "tags", tags,
-			 "display_name", policy->display_name[0] ? policy->display_name : NULL);
+	return json_pack("{s:o* s:o* s:s* s:s* s:s*}", "template", flag(policy->template), "tags",
+			 tags, "display_name",
+			 policy->display_name[0] ? policy->display_name : NULL, "affinity",
+			 policy->together[0] ? policy->together : NULL, "anti_affinity",
+			 policy->apart[0] ? policy->apart : NULL);
 }
 
 /* Adds an upper bound of the row's length as JSON to *bytes. */
@@ -81,6 +86,7 @@ static json_t *vm_brief(struct cd *cd, uint16_t index, size_t *bytes)
 	cd_uuid_text(c->uuid, uuid);
 	core_cause_render(st, &vm->cause, reason, sizeof(reason));
 	*bytes += ROW_BYTES + json_array_size(volumes) * (CL_NAME_MAX + 3) +
+		  strlen(vm->policy.together) + strlen(vm->policy.apart) +
 		  6 * (strlen(reason) + strlen(vm->policy.tags) + strlen(vm->policy.display_name));
 	*bytes += json_dumpb(tolerance, NULL, 0, 0);
 	return json_pack("{s:s s:s s:s s:s* s:i s:I s:o? s:o s:o s:o* s:o* s:o* s:o* s:O* s:O*}",

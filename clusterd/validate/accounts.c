@@ -6,7 +6,7 @@
 
 #include "clusterd/core/core.h"
 #include "clusterd/system/paths.h"
-#include "common/cl_accounts.h"
+#include "common/cl_account.h"
 #include "common/cl_cleanup.h"
 
 #define FILE_MAX    (16u << 20)
@@ -94,7 +94,7 @@ json_t *cd_accounts_read(const char *root, char *enumerated)
 	for (char *rest = groups; entry_next(&rest, &group);) {
 		const bool built_in = !strncmp(group.name, "holdfast-", strlen("holdfast-"));
 
-		if (!admins.name && !strcmp(group.name, CL_ADMIN_GROUP))
+		if (!admins.name && !strcmp(group.name, CL_ACCOUNT_ADMINS))
 			admins = group;
 		/* The other groups named so belong to Holdfast's own services. */
 		if (built_in ? core_list_has("admin operator view", strchr(group.name, '-') + 1) ||

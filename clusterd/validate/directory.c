@@ -14,10 +14,10 @@
 #include "clusterd/system/field.h"
 #include "clusterd/system/paths.h"
 #include "clusterd/validate/accounts.h"
-#include "common/cl_accounts.h"
 #include "common/cl_cleanup.h"
 #include "common/cl_time.h"
 #include "common/cl_types.h"
+#include "common/cl_nss.h"
 
 #define OUTPUT_BYTES	(4u << 20)
 #define DOMAINS_MAX	32u

@@ -9,6 +9,7 @@ import * as create from "/create.js";
 import { h, show } from "/dom.js";
 import * as drill from "/drill.js";
 import * as events from "/events.js";
+import * as firstRun from "/first-run.js";
 import { span } from "/format.js";
 import { header, permitted, side } from "/frame.js";
 import * as importing from "/import.js";
@@ -51,6 +52,7 @@ function connecting() {
 }
 
 function outsider(s) {
+  if (s.addresses) return firstRun.view({ status: s });
   return [h("h1", { tabindex: -1 }, s.state === "no-room" ? "This node is inactive" : "This node is not in a cluster"),
     h("p", null, s.trouble || "Run clusterctl cluster create or clusterctl cluster join.")];
 }
@@ -70,7 +72,7 @@ function draw() {
     return;
   }
   document.title = `${where.page.title(where)} – ${s?.cluster || "Holdfast"}`;
-  show(main, where.page === account ? account.view() : !s ? connecting() : ["not-in-cluster", "no-room"].includes(s.state) ? outsider(s)
+  show(main, where.page === account ? account.view() : !s ? connecting() : ["not-in-cluster", "no-room"].includes(s.state) || s.addresses ? outsider(s)
     : where.page.view({ ...where, status: s, live, redraw }));
   dispatchEvent(new Event("drawn"));
 }

@@ -311,6 +311,37 @@ static void migration_task_covers_cleanup(void)
 	}
 }
 
+/* By its type, or by a placeholder in its syntax. */
+static bool names_an_object(const struct core_field *f)
+{
+	static const char *const placeholders[] = { "VM",     "NODE",	"VOLUME", "TARGET",
+						    "SWITCH", "BRIDGE", "NIC",	  "POOL",
+						    "ACL",    "TAG",	"GROUP",  "OURS" };
+	bool named = f->type == CORE_FIELD_NAME || f->type == CORE_FIELD_INTERFACE ||
+		     f->type == CORE_FIELD_TAGS;
+
+	for (unsigned i = 0; f->syntax && i < CL_ARRAY_LEN(placeholders); i++)
+		named |= core_field_is_text(f) && strstr(f->syntax, placeholders[i]);
+	/* A region is the S3 server's, and a row without a label is in no form. */
+	return named && f->label[0] && strcmp(f->key, "region") != 0;
+}
+
+static void objects_are_picked(void)
+{
+	unsigned picked = 0;
+
+	for (enum core_scope scope = 0; scope <= CORE_SCOPE_PROTECT; scope++)
+		for (const struct core_field *f = core_fields(scope); f->tag; f++) {
+			if (!names_an_object(f))
+				continue;
+			if (!f->control)
+				printf("%s names an object, and needs a .control\n", f->key);
+			CU_ASSERT_PTR_NOT_NULL(f->control);
+			picked++;
+		}
+	CU_ASSERT(picked >= 15);
+}
+
 UNIT_MAIN("VM settings", { "a CD change waits for a planned start", cd_waits_for_a_planned_start },
 	  { "a replaced seed is deleted only if Holdfast wrote it", only_own_seeds_are_deleted },
 	  { "a CD that another VM has taken is discarded", taken_cd_is_discarded },
@@ -321,4 +352,5 @@ UNIT_MAIN("VM settings", { "a CD change waits for a planned start", cd_waits_for
 	  { "other encodings are refused", one_encoding }, { "text as people type it", typed_text },
 	  { "a change stays pending while the guest exists", pending_until_cold },
 	  { "policy settings are pending too", policy_pending_until_cold },
+	  { "no object's name is a bare text field in the console", objects_are_picked },
 	  { "a change that fits no node does not block a restart", restart_comes_first })

@@ -3,6 +3,12 @@
 # Sizes and durations in the console's forms, and the console's words for the cluster's refusals.
 command -v node > /dev/null || { echo "node is missing"; exit 77; }
 pages=$(dirname "$0")/../../../console/pages
+# A control that the pages lack would silently become a text field.
+controls=$(cat "$pages"/../../clusterd/core/*/fields.h "$pages"/../../clusterd/core/vm/settings/fields.h | sed -n 's/.*\.control = "\([a-z-]*\)".*/\1/p' | sort -u)
+[ -n "$controls" ] || { echo "the settings tables name no control"; exit 1; }
+for control in $controls; do
+	grep -qE "^  \"?$control\"?:|^const $control = \{" "$pages/choices.js" "$pages"/control-*.js || { echo "the pages lack the control $control"; exit 1; }
+done
 cat "$pages/quantity.js" "$pages/words.js" - << 'END' | node --input-type=module
 import assert from "node:assert";
 const lock = { unit: "s", max: 3660 * 86400 }, pause = { unit: "ms" }, memory = { unit: "MiB" }, size = { unit: "bytes" };

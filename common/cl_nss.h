@@ -1,13 +1,11 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* Where a node's accounts come from, for login-check and clusterd. */
-#ifndef CL_ACCOUNTS_H
-#define CL_ACCOUNTS_H
+#ifndef CL_NSS_H
+#define CL_NSS_H
 
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
-
-#define CL_ADMIN_GROUP "holdfast-admin"
 
 enum { CL_NSS_SSSD = 1u << 0, CL_NSS_WINBIND = 1u << 1, CL_NSS_LDAP = 1u << 2 };
 
