@@ -24,6 +24,7 @@ function edit(reply, kind, object) {
 
   definitionDialog({ noun, rows: reply.settings.filter((row) => row.scope === kind), object, name: [stem, namesOf(reply.objects)],
     adjust: { user: (spec, { source }) => kind === "iscsi" ? user({ ...spec, label: "CHAP user", help: "Empty if the array needs no CHAP" }) : /^(\/\/|\\\\)/.test(source) && user({ ...spec, help: "" }),
+      target: (spec) => ({ ...spec, label: "Name of the target (IQN)", help: "Empty for all that the portals offer" }),
       mutual_user: withPassword("mutual_password", "Mutual password", true), interfaces: (spec) => ({ ...spec, help: "Only for NICs in one subnet: each logs in to each portal" }) },
     async send(request, { password, mutual_password: mutual }) {
       await complete(object ? "storage-set" : "storage-add", { kind, ...request, password, mutual_password: mutual });

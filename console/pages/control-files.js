@@ -68,16 +68,17 @@ function places(spec) {
 const directory = { group: true,
   initial(spec) {
     const { rows, loading } = places(spec), value = spec.value || "";
+    if (!value && !spec.required) return { place: "", path: "" };
     const place = rows.find(([name]) => !value || `${value}/`.startsWith(`${name}/`))?.[0];
     return place ? { place, path: value ? value.slice(place.length + 1) : spec.below || "" } : { place: loading && !value ? "" : OTHER, path: value };
   },
   render(spec, { place, path }, set) {
-    const list = places(spec), rows = [...(place ? [] : [["", "Loading…"]]), ...list.rows, [OTHER, "Another directory…"]];
+    const list = places(spec), rows = [...(spec.required ? (place ? [] : [["", "Loading…"]]) : [["", "None"]]), ...list.rows, [OTHER, "Another directory…"]];
     return [h("span", { class: "parts" },
       part(spec.volumes ? "Share or volume" : "Share", selectInput({ name: spec.key }, rows, place, (chosen) => set({ place: chosen, path: chosen === OTHER || place === OTHER ? "" : path }))),
-      part(place === OTHER ? "Directory on every node" : "Subdirectory (optional)", textInput({ name: `${spec.key}-path` }, path, (typed) => set({ place, path: typed })))), listNotes(list)];
+      place && part(place === OTHER ? "Directory on every node" : "Subdirectory (optional)", textInput({ name: `${spec.key}-path` }, path, (typed) => set({ place, path: typed })))), listNotes(list)];
   },
-  parse: (spec, { place, path }) => (place === OTHER ? path.trim() : [place, path.trim().replace(/^\/+|\/+$/g, "")].filter(Boolean).join("/")),
+  parse: (spec, { place, path }) => (place === OTHER ? path.trim() : place && [place, path.trim().replace(/^\/+|\/+$/g, "")].filter(Boolean).join("/")),
 };
 
 // [key, label, prefix of the location, example of an address; none for a directory]
@@ -90,7 +91,7 @@ const kindRow = (kind) => KINDS.find(([key]) => key === kind);
 const location = { group: true,
   initial(spec) {
     const kind = locationKind(spec.value), [, , prefix, example] = kindRow(kind), rest = (spec.value || "").slice(prefix.length);
-    return { kind, address: example ? rest : "", directory: directory.initial({ value: example ? "" : rest }) };
+    return { kind, address: example ? rest : "", directory: directory.initial({ required: true, value: example ? "" : rest }) };
   },
   render: (spec, held, set) => [
     part("Type", selectInput({ name: `${spec.key}-kind` }, KINDS.filter(([key]) => !spec.value || key === held.kind).map(([key, label]) => [key, label]), held.kind, (kind) => set({ ...held, kind }))),

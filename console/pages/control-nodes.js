@@ -49,7 +49,7 @@ function nicRow(nic) {
   return [nic.name, `${nic.name} (${[...details, unused && "unused"].filter(Boolean).join(", ")})`, unused];
 }
 
-const linkFirst = (a, b) => (b.state === "up") - (a.state === "up");
+const linkFirst = (a, b) => (b.state === "up") - (a.state === "up") || a.name.localeCompare(b.name, undefined, { numeric: true });
 
 const addresses = { group: true,
   initial: (spec) => Object.fromEntries(entries(spec.value)),

@@ -26,9 +26,10 @@ const mayBeEmpty = (spec) => !spec.required && (spec.empty !== undefined || (!sp
 
 function options(spec) {
   const rows = withValues(listOf(spec), [spec.value]);
-  return mayBeEmpty(spec) ? [["", spec.empty || "None"], ...rows] : rows;
+  return mayBeEmpty(spec) ? [["", spec.empty || "None"], ...rows] : spec.choose && rows.length > 1 ? [["", "Choose…"], ...rows] : rows;
 }
 
+// Without a value the first row is preselected. `preselect` makes that hold for an optional field too; `choose` prevents it where a guess could do harm.
 const one = {
   initial: (spec) => spec.value || (spec.value === "" && mayBeEmpty(spec) ? "" : (spec.preselect ? listOf(spec).rows : options(spec)).find(([, , blocked]) => !blocked)?.[0] ?? ""),
   holds: (spec, held) => Boolean(listOf(spec).error) || options(spec).some(([value, , blocked]) => value === held && !blocked),

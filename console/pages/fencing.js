@@ -8,6 +8,7 @@ import { lookup } from "/query.js";
 import { adminActions, badge, reasonText, table } from "/widgets.js";
 
 const USUAL_AGENTS = ["fence_ipmilan", "fence_redfish"];
+const USELESS = ["help", "version", "quiet"];
 const LABELS = { ip: "Address of the device", username: "User", password: "Password", lanplus: "Use IPMI 2.0 (lanplus)" };
 
 const agents = () => asked("fence-agents", ({ agents: names, descriptions: about = {} }) => [...USUAL_AGENTS.filter((name) => names.includes(name)), ...names.filter((name) => !USUAL_AGENTS.includes(name))]
@@ -16,7 +17,7 @@ const parametersOf = (agent) => (agent && lookup("fence-agents", { agent }).repl
 
 function parameterField(p) {
   const spec = { key: `parameter-${p.name}`, option: p.name, label: LABELS[p.name] || p.name, help: !LABELS[p.name] && p.about, placeholder: p.default,
-    required: p.required && !p.default, optional: true, advanced: !LABELS[p.name] && !(p.required && !p.default) };
+    required: (p.required || p.name === "ip") && !p.default, optional: true, advanced: !LABELS[p.name] && !(p.required && !p.default) };
   if (p.type === "boolean") return { ...spec, type: "boolean", required: false, value: p.name === "lanplus" };
   if (p.choices.length) return { ...spec, type: "choice", choices: p.choices, empty: p.default ? `Default (${p.default})` : "Default" };
   return p.secret ? { ...spec, type: "password" } : spec;
@@ -28,7 +29,7 @@ const unfenced = (s) => s.nodes.filter((n) => !s.fence_devices.some((d) => d.nod
 const fieldsOf = (s) => [() => ({ key: "agent", label: "Agent", type: "choice", list: agents(), required: true }),
   { key: "nodes", option: "node", label: "Nodes", type: "nodes", required: true, value: namesOf(unfenced(s)).slice(0, 1), list: LISTS.node(), help: "One node for a BMC; several for a PDU" },
   ({ agent, nodes = [] }) => [nameField(nodes.length === 1 ? `bmc-${nodes[0]}` : "pdu", namesOf(s.fence_devices)),
-    parametersOf(agent).filter((p) => p.settable && !p.deprecated).sort((a, b) => rank(a) - rank(b)).map(parameterField),
+    parametersOf(agent).filter((p) => p.settable && !p.deprecated && !USELESS.includes(p.name)).sort((a, b) => rank(a) - rank(b)).map(parameterField),
     parametersOf(agent).some((p) => p.name === "plug") && nodes.map((node) => ({ key: `plug-${node}`, label: `Plug of ${node}`, optional: true, advanced: nodes.length === 1 && !parametersOf(agent).find((p) => p.name === "plug").required }))],
   { key: "level", label: "Fencing level", type: "integer", value: 1, advanced: true, help: "Devices of a higher level are tried after those of a lower level have failed" },
   { key: "off_ms", option: "off-time", label: "Power-off timeout", unit: "ms", type: "integer", optional: true, advanced: true }, { key: "delay_ms", label: "Delay", unit: "ms", type: "integer", optional: true, advanced: true }];

@@ -17,7 +17,7 @@ import { isQuantity } from "/quantity.js";
 import { clearLookups, lookupsSettled, redraw } from "/query.js";
 import { isUploading } from "/upload.js";
 import { button, notice } from "/widgets.js";
-import { formError, sentence } from "/words.js";
+import { consoleWords, formError, sentence } from "/words.js";
 
 const CONTROLS = { ...BASIC, ...PICKERS, ...TIMED, ...PER_NODE, ...PLACES };
 const controlOf = (spec) => CONTROLS[spec.control] || (isQuantity(spec) ? CONTROLS.quantity : CONTROLS[spec.type]) || CONTROLS.text;
@@ -27,7 +27,9 @@ export const pick = (values, keys) => Object.fromEntries(keys.map((key) => [key,
 export const fieldError = (key, text) => Object.assign(new Error(text), { key });
 
 // A row of a settings table as a field. A rare setting is folded away unless it differs from its default.
-export const tableField = (row, value = row.default) => ({ ...row, value, advanced: !row.common && !row.required && same(value, row.default) });
+// The table's help also explains the command line's syntax, which a control with several inputs does not need.
+export const tableField = (row, value = row.default) => ({ ...row, value, advanced: !row.common && !row.required && same(value, row.default),
+  help: controlOf(row).group ? row.help.replace(/(, as |, joined by |: (all|never), ).*/, "") : row.help });
 
 // A value in words; "" if it is not set.
 export function valueText(spec, value) {
@@ -84,7 +86,7 @@ function field(spec, form) {
     (form.changed || redraw)();
   };
   const input = control.render(spec, held(spec, form.draft), set, { id, name: spec.key, "aria-describedby": described, "aria-invalid": error && "true" });
-  const notes = [spec.help && h("small", { id: `${id}-help`, "data-key": "help" }, sentence(spec.help)), error && h("p", { id: `${id}-error`, class: "error", role: "alert", "data-key": "error" }, error)];
+  const notes = [spec.help && h("small", { id: `${id}-help`, "data-key": "help" }, sentence(consoleWords(spec.help))), error && h("p", { id: `${id}-error`, class: "error", role: "alert", "data-key": "error" }, error)];
   const props = { class: `field${spec.type === "boolean" ? " check" : ""}${spec.narrow ? " narrow" : ""}`, "data-key": `field-${spec.key}` };
 
   if (control.group) return h("fieldset", { ...props, "aria-describedby": described }, h("legend", null, spec.label), input, notes);
@@ -165,6 +167,8 @@ export function formDialog({ title, words, content, fields = [], preview, ready 
   addEventListener("drawn", draw);
   dialog.addEventListener("close", () => removeEventListener("drawn", draw));
   draw();
-  (danger === true ? body.querySelector("[data-key=cancel]") : body.querySelector("input, select, textarea, [type=submit], button")).focus({ preventScroll: true });
+  const first = body.querySelector(danger === true ? "[data-key=cancel]" : "input:not([type=radio]), :checked, select, textarea, button");
+  first.focus({ preventScroll: true });
+  if (first.type === "text") first.select();
   return dialog;
 }

@@ -106,9 +106,9 @@ const vmStep = () => [loaded(query("import-list", { source: wizard().source }), 
 // The key stays with the network when the selection changes. "*" takes the NICs whose network has no name.
 // A network of the same name is preselected. Nothing else is, because a wrong guess would connect a VM to the wrong VLAN.
 function networkFields() {
-  const list = LISTS.network(), rows = [["", "Choose…"], ...list.rows, ["none", "No NIC"]];
+  const list = LISTS.network(), rows = [...list.rows, ["none", "No NIC"]];
   return [...new Set(wizard().vms.flatMap((vm) => vm.networks))].sort().map((network) => ({
-    key: `network-${encodeURIComponent(network)}`, network: network || "*", label: network ? `Network “${network}”` : "Unnamed networks", required: true, control: "network", list: { ...list, rows },
+    key: `network-${encodeURIComponent(network)}`, network: network || "*", label: network ? `Network “${network}”` : "Unnamed networks", required: true, choose: true, control: "network", list: { ...list, rows },
     value: list.rows.find(([name]) => name.toLowerCase() === network.toLowerCase())?.[0] }));
 }
 

@@ -13,7 +13,7 @@ function secondField(n) {
     .flatMap((nic) => nic.addresses.map((text) => [text.split("/")[0], `${text} (${nic.name}${nic.state === "up" ? "" : ", no link"})`]))
     .filter(([address]) => address !== n.links[0].address && isUsable(address));
 
-  return () => ({ key: n.name, label: `Second address of ${n.name}`, type: "choice", required: true, value: n.links[1]?.address, help: `The first link is ${n.links[0].address}`,
+  return () => ({ key: n.name, label: `Second address of ${n.name}`, type: "choice", required: true, choose: true, value: n.links[1]?.address, help: `The first link is ${n.links[0].address}`,
     list: asked("node-inventory", rowsOf, "The node has no other address. Give one of its NICs an address first.") });
 }
 

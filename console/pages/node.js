@@ -29,9 +29,10 @@ function actions(s, n) {
       changeButton("Pause", subject, "node-pause", members, { blocked: notUp }),
       changeButton("Resume with failback", subject, "node-resume", { name, failback: true }, { blocked: !away && "the node is not paused" }),
       requestButton("Simulate failure", { title: `If node ${name} lost its power now`, does: "", verb: "node-fail", members, planned: true, words: "Only a forecast: this never cuts a node's power." }),
-      requestButton("Fence", { title: `Fence node ${name}?`, does: "Fence the node", verb: "node-fence", members, planned: true, danger: true, blocked: s.disarmed && "the cluster is disarmed",
-        words: "The node loses access to all volumes and is powered off if it has a fence device. Its VMs restart on other nodes." }),
-      requestButton("Remove", { title: `Remove node ${name} from the cluster?`, verb: "node-remove", members, planned: true, danger: true, blocked: s.nodes.length === 1 && "the cluster has no other node" })));
+      requestButton("Fence", { title: `Fence node ${name}?`, does: "Fence the node", verb: "node-fence", members, planned: true, danger: true,
+        blocked: (s.disarmed && "the cluster is disarmed") || (!s.fence_devices.some((d) => d.nodes.some((p) => p.node === name)) && "the node has no fence device"),
+        words: "The node is powered off by its fence device. Its VMs restart on other nodes." }),
+      requestButton("Remove", { title: `Remove node ${name} from the cluster?`, verb: "node-remove", members, planned: true, danger: true, blocked: n.corosync && "the node is up; drain the node and power it off first" })));
 }
 
 function drainProgress(n, vms) {

@@ -25,7 +25,7 @@ const fieldsOf = (s, r) => [
 ].map((spec) => ({ ...spec, value: r[spec.key] }));
 
 const addButton = (s) => requestButton("Add resource", { verb: "resource-add", subject: "Resource", primary: true,
-  fields: [{ key: "agent", label: "Agent or systemd unit", control: "resource-agent", required: true },
+  fields: [{ key: "agent", label: "Agent or systemd unit", control: "resource-agent", required: true, choose: true },
     ({ agent }) => nameField((agent || "resource").split(":").pop().replace(/\.\w+$/, "").replace(/[^\w.-]/g, "-").toLowerCase(), namesOf(s.resources)), fieldsOf(s, {})] });
 
 function edit(s, r) {

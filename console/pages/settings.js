@@ -20,8 +20,9 @@ function bootDevices(vm) {
 }
 
 function fieldOf(vm, row) {
-  const help = [row.control === "boot-order" ? "Select the devices in the order in which to try them" : row.help, row.applies === "restart" && vm.node && "Applies at the next cold start"];
-  return { ...tableField(row, isPending(vm, row) ? vm.pending[row.key] : current(vm, row)), help: help.filter(Boolean).join(". "),
+  const spec = tableField(row, isPending(vm, row) ? vm.pending[row.key] : current(vm, row));
+  const help = [row.control === "boot-order" ? "Select the devices in the order in which to try them" : spec.help, row.applies === "restart" && vm.node && "Applies at the next cold start"];
+  return { ...spec, help: help.filter(Boolean).join(". "),
     ...(row.control === "boot-order" && { choices: bootDevices(vm) }), ...(row.key === "os" && { choices: osChoices(row) }) };
 }
 

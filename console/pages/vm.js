@@ -60,12 +60,12 @@ function policyWords(p) {
 export function view(page) {
   const { status: s, name, live } = page, row = s.vms.find((x) => x.name === name);
   if (!row) return [h("h1", { tabindex: -1 }, `VM ${name} does not exist`), h("p", null, h("a", { href: "#/vms" }, "All VMs"))];
-  const { tolerance, ...steady } = row; // new figures must not cause a request, which would keep the session alive
-  const version = JSON.stringify([steady, eventsOf(live.events, "vm", name)[0]?.id, s.jobs.filter((job) => job.name === name)]);
+  const { tolerance, migration: moving, ...steady } = row; // new figures must not cause a request, which would keep the session alive
+  const version = JSON.stringify([steady, moving?.phase, eventsOf(live.events, "vm", name)[0]?.id, s.jobs.filter((job) => job.name === name).map((job) => job.id)]);
   const { reply, error, previous } = query("vm-show", { name }, version);
   // A failed refresh must not close the VM's console.
   return [error && h("div", { "data-key": "error" }, errorText(error)),
-    (reply || previous) ? details(page, { ...(reply || previous).vm, tolerance })
+    (reply || previous) ? details(page, { ...(reply || previous).vm, tolerance, migration: moving })
       : h("div", { class: "title" }, h("h1", { tabindex: -1 }, `VM ${name}`), !error && h("p", { class: "quiet" }, "Loading…"))];
 }
 

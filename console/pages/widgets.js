@@ -18,10 +18,11 @@ export function section(title, id, ...content) {
 // columns: [heading, row => cell, class?]. On a narrow screen each row becomes a card with its headings beside the values.
 export function table(label, columns, rows, empty, order) {
   if (!rows.length) return h("p", { class: "empty" }, empty);
+  const keys = rows.map((row, at) => row.id ?? row.name ?? at), unique = new Set(keys).size === rows.length; // patch() would merge rows with the same key
   return h("table", { "aria-label": label, role: "table" },
     h("thead", { role: "rowgroup" }, h("tr", { role: "row" }, columns.map(([heading, , kind, key], i) => h("th", { scope: "col", role: "columnheader", class: kind,
       "aria-sort": order?.column === i && (order.direction > 0 ? "ascending" : "descending") }, key && order ? button(heading, () => order.by(i)) : h("span", { class: !heading && "unseen" }, heading || "Actions"))))),
-    h("tbody", { role: "rowgroup" }, rows.map((row, at) => h("tr", { role: "row", "data-key": `row-${row.id ?? row.name ?? at}` },
+    h("tbody", { role: "rowgroup" }, rows.map((row, at) => h("tr", { role: "row", "data-key": `row-${unique ? keys[at] : at}` },
       columns.map(([heading, cell, kind], i) => h(i ? "td" : "th", { "data-label": heading, class: kind, role: i ? "cell" : "rowheader", scope: i ? null : "row" },
         h("span", null, cell(row))))))));
 }

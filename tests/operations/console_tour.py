@@ -16,10 +16,11 @@ from native.backend import Native
 from operations import MACHINE
 from web_console import browse_again, console_start
 
-# A second address and two unused NICs, as a server has.
+# A second address, two unused NICs and a bridge, as a server has.
 HARDWARE = """set -e
 ip link add eno2 type veth peer name eno3
 ip link set eno2 up; ip link set eno3 up
+[ -d /sys/class/net/vmbr0 ] || ip link add vmbr0 up type bridge
 ip addr add 10.98.0.{number}/24 dev eth0
 """
 FILES = """set -e
@@ -29,16 +30,14 @@ for iso in debian-13-netinst windows-server-2025 virtio-win; do truncate -s 4M i
 truncate -s 8M debian-13-genericcloud.raw
 head -c 32M /dev/urandom > files.img
 """
-OFFICE = f"""switch create lan --uplinks eno2 --force
-network create office --switch lan --vlan 20
-network create dmz --switch lan --vlan 30
+OFFICE = f"""network create dmz --vni 30
 acl create web --rules 'deny in tcp port 22'
-vm create erp MACHINE --net office --disk vol1/erp.img,size=16M --disk vol2/erp.vhdx,size=1G,thin
+vm create erp MACHINE --net vmbr0 --disk vol1/erp.img,size=16M --disk vol2/erp.vhdx,size=1G,thin
 vm set erp --display-name Buchhaltung --tags finance,prod --description '<b>Runs</b> the accounts'
-vm create files MACHINE --net office --disk vol1/files.img --tags prod
-vm create web MACHINE --net dmz --disk vol1/web.img,size=8M --anti-affinity front
+vm create files MACHINE --net vmbr0 --disk vol1/files.img --tags prod
+vm create web MACHINE --net vmbr0 --disk vol1/web.img,size=8M --anti-affinity front
 vm create debian-template MACHINE --disk vol1/debian-template.img,size=8M --template on
-vm create dc1 --os windows-server-2025 --net office --disk vol1/dc1.vhdx,size=64G,thin \
+vm create dc1 --os windows-server-2025 --net vmbr0 --disk vol1/dc1.vhdx,size=64G,thin \
     --cdrom vol1/iso/windows-server-2025.iso
 vm start erp
 vm start files
@@ -63,9 +62,9 @@ def office_build(c):
 
 def play(c):
     shots = "--shots", "console-shots/tour"
+    c.form()
     for node in c.nodes:
         c.shell(node, HARDWARE.format(number=node[1:]) + UEFI_STAND_IN)
-    c.form()
     spki = console_start(c, "n1")
     browse_again(c, "n1", spki, *shots, "log_in", "tour_empty")
     c.volumes_add()

@@ -23,8 +23,8 @@ return [...top.querySelectorAll(".field input")]
 OBJECT = re.compile(r"\b(VMs?|nodes?|volumes?|targets?|networks?|switch|bridge|LUNs?|ACL|pools?|"
                     r"peer|job|tags?|group|path|disk|image|ISO|agent|template|uplinks?|resources?)\b",
                     re.I)
-# New names, addresses, and things that the cluster cannot list.
-TYPED = re.compile(r"^(New |Name |Address |Plug of |Directory on every node)|^Target$")
+# New names, addresses, and a fence agent's own parameters.
+TYPED = re.compile(r"^(New |Name |Address |Plug of |Directory on every node)|^[a-z_]+$")
 # The buttons that open a dialog. The rows of a table have the same buttons, so the first stands for all.
 OPENERS = """const seen = new Set();
 return [...document.querySelectorAll("main button")].filter((b) => {
