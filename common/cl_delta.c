@@ -23,7 +23,14 @@ static const char *const figures[] = { "since_ms", "age_ms", "latency_us", "log"
 static const char *const replica_figures[] = { "point_ms",   "reported_ms",   "left_bytes",
 					       "read_bytes", "sent_bytes",    "stored_bytes",
 					       "oldest_ms",  "confirmed_seq", NULL };
-static const char *const per_vm[CL_DELTA_LISTS] = { "vms", "backups", "replicas" };
+/*
+ * Each list updates the figures of one row at a time.  A fault-tolerant VM has new figures about
+ * every 2 s; with a longer period, one such VM costs as much as any number of them.
+ */
+static const struct {
+	const char *name;
+	unsigned period_ms;
+} per_vm[CL_DELTA_LISTS] = { { "vms", 2900 }, { "backups", 900 }, { "replicas", 900 } };
 static const char *const identity[] = { "uuid", "id",	   "kind", "name", "job",
 					"peer", "routine", "disk", NULL };
 
@@ -31,7 +38,8 @@ static const char *const identity[] = { "uuid", "id",	   "kind", "name", "job",
 struct round {
 	struct cl_delta *delta;
 	json_t *set, *splice;
-	bool exact, figures_due, turn_due;
+	uint64_t now_ms;
+	bool exact, figures_due;
 	bool changed; /* more than figures */
 };
 
@@ -149,13 +157,17 @@ static void rows_pair(const json_t *old, const json_t *new, bool replica, struct
 }
 
 /* The next row with new figures, in rotation; or NO_ROW. */
-static size_t turn_take(size_t *turn, const struct pair *pairs, size_t count)
+static size_t turn_take(struct round *round, unsigned list, const struct pair *pairs, size_t count)
 {
+	struct cl_delta_turn *turn = &round->delta->turns[list];
+
+	if (round->now_ms - turn->taken_ms < per_vm[list].period_ms)
+		return NO_ROW;
 	for (size_t i = 0; i < count; i++) {
-		const size_t at = (*turn + i) % count;
+		const size_t at = (turn->row + i) % count;
 
 		if (pairs[at].difference == FIGURES) {
-			*turn = at + 1;
+			*turn = (struct cl_delta_turn){ at + 1, round->now_ms };
 			return at;
 		}
 	}
@@ -173,12 +185,14 @@ static void splice_add(json_t *splices, size_t end, size_t removed, json_t *rows
 	json_array_clear(rows);
 }
 
-static size_t *turn_of(struct cl_delta *delta, const char *name)
+/* The index in per_vm, or CL_DELTA_LISTS. */
+static unsigned list_find(const char *name)
 {
-	for (unsigned i = 0; i < CL_DELTA_LISTS; i++)
-		if (strcmp(per_vm[i], name) == 0)
-			return &delta->turn[i];
-	return NULL;
+	unsigned list = 0;
+
+	while (list < CL_DELTA_LISTS && strcmp(per_vm[list].name, name) != 0)
+		list++;
+	return list;
 }
 
 /* Returns the list that the receiver has afterwards. */
@@ -188,15 +202,16 @@ static json_t *list_next(struct round *round, const char *name, const json_t *ol
 	const size_t count = json_array_size(new);
 	struct pair *pairs = calloc(count + 1, sizeof(*pairs));
 	json_auto_t *splices = json_array(), *rows = json_array();
-	size_t *turn = turn_of(round->delta, name), chosen = NO_ROW, consumed = 0, paired = 0;
-	const bool all = round->exact || (!turn && round->figures_due);
+	const unsigned list = list_find(name);
+	size_t chosen = NO_ROW, consumed = 0, paired = 0;
+	const bool all = round->exact || (list == CL_DELTA_LISTS && round->figures_due);
 	json_t *sent = json_array();
 
 	if (!pairs)
 		abort();
 	rows_pair(old, new, strcmp(name, "replicas") == 0, pairs);
-	if (turn && round->turn_due)
-		chosen = turn_take(turn, pairs, count);
+	if (list < CL_DELTA_LISTS)
+		chosen = turn_take(round, list, pairs, count);
 	for (size_t at = 0; at < count; at++) {
 		const struct pair *pair = &pairs[at];
 		json_t *row = json_array_get(new, at);
@@ -243,7 +258,7 @@ void cl_delta_reset(struct cl_delta *delta, json_t *status, uint64_t now_ms)
 {
 	json_incref(status);
 	json_decref(delta->sent);
-	*delta = (struct cl_delta){ .sent = status, .figures_ms = now_ms, .turn_ms = now_ms };
+	*delta = (struct cl_delta){ .sent = status, .figures_ms = now_ms };
 }
 
 json_t *cl_delta_next(struct cl_delta *delta, json_t *status, bool exact, uint64_t now_ms)
@@ -254,7 +269,7 @@ json_t *cl_delta_next(struct cl_delta *delta, json_t *status, bool exact, uint64
 	const char *key;
 
 	round.figures_due = now_ms - delta->figures_ms >= CL_DELTA_FIGURES_MS;
-	round.turn_due = now_ms - delta->turn_ms >= CL_DELTA_TURN_MS;
+	round.now_ms = now_ms;
 	json_object_foreach(status, key, value)
 		json_object_set_new(sent, key, member_next(&round, key, value));
 	json_object_foreach(delta->sent, key, value) if (!json_object_get(status, key))
@@ -263,8 +278,6 @@ json_t *cl_delta_next(struct cl_delta *delta, json_t *status, bool exact, uint64
 	delta->sent = sent;
 	if (round.figures_due)
 		delta->figures_ms = now_ms;
-	if (round.turn_due)
-		delta->turn_ms = now_ms;
 	changes = json_pack("{s:O* s:O* s:O*}", "set", json_object_size(set) ? set : NULL, "unset",
 			    json_array_size(unset) ? unset : NULL, "splice",
 			    json_object_size(splice) ? splice : NULL);

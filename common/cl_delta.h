@@ -14,15 +14,17 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#define CL_DELTA_TURN_MS    900u /* between two rows of a per-VM list that only have new figures */
-#define CL_DELTA_FIGURES_MS 30000u /* between two updates of all other figures */
+#define CL_DELTA_FIGURES_MS 30000u /* between two updates of the figures outside per-VM lists */
 #define CL_DELTA_LISTS	    3u	   /* per-VM lists with figures */
 
 /* What one receiver has.  All zero: nothing. */
 struct cl_delta {
 	json_t *sent;
-	uint64_t figures_ms, turn_ms;
-	size_t turn[CL_DELTA_LISTS]; /* the row at which the search for new figures continues */
+	uint64_t figures_ms;
+	struct cl_delta_turn {
+		size_t row; /* where the search for new figures continues */
+		uint64_t taken_ms;
+	} turns[CL_DELTA_LISTS];
 };
 
 /* Starts again with a complete status, which is borrowed.  NULL frees everything. */

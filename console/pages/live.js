@@ -9,8 +9,9 @@ export const live = {
 };
 
 const EVENTS_KEPT = 500;
+const EVENTS_GATHER_MS = 100; // a new stream brings hundreds of events, which need only one drawing
 const RETRY_MS = [1000, 2000, 4000, 8000, 15000];
-let source = null, timer = 0, tries = 0, changed = () => {};
+let source = null, timer = 0, gathering = 0, tries = 0, changed = () => {};
 
 // The running tasks, newest first as in task-list.
 const tasksOf = ({ jobs }) => (jobs === live.status?.jobs ? live.status.tasks : [...jobs].sort((a, b) => b.id - a.id));
@@ -53,7 +54,7 @@ function happened(event) {
   live.events.unshift(event);
   live.events.sort((a, b) => b.ts_ms - a.ts_ms || b.id - a.id);
   live.events.length = Math.min(live.events.length, EVENTS_KEPT);
-  changed();
+  gathering ||= setTimeout(() => { gathering = 0; changed(); }, EVENTS_GATHER_MS);
 }
 
 function broke() {
