@@ -54,7 +54,7 @@ function happened(event) {
   live.events.unshift(event);
   live.events.sort((a, b) => b.ts_ms - a.ts_ms || b.id - a.id);
   live.events.length = Math.min(live.events.length, EVENTS_KEPT);
-  gathering ||= setTimeout(() => { gathering = 0; changed(); }, EVENTS_GATHER_MS);
+  if (!gathering) gathering = setTimeout(() => { gathering = 0; changed(); }, EVENTS_GATHER_MS);
 }
 
 function broke() {
