@@ -53,7 +53,9 @@ SHOWS = """const [name, state] = arguments;
 window.shown = paintedWhen(() => [...document.querySelectorAll('tbody tr')].some((row) =>
   row.textContent.includes(name) &&
   row.querySelector('.state')?.textContent.trim().toLowerCase().startsWith(state)));"""
-COUNTS = """const fetched = performance.getEntriesByType('resource');
+# The browser fetches the tab's icon whenever it likes.
+COUNTS = """const fetched = performance.getEntriesByType('resource')
+  .filter((entry) => !entry.name.endsWith('/holdfast.svg'));
 return [streams.requests + fetched.length,
         fetched.reduce((sum, entry) => sum + entry.transferSize, streams.bytes)];"""
 
@@ -95,6 +97,8 @@ class Console:
 
     def change_ms(self, verb, state):
         """From the event in which the cluster records the state."""
+        self.page.until("the page has caught up", lambda: not any(
+            text.strip().lower().startswith(state) for text in self.page.texts("tbody tr .state")))
         newest = self.page.api("events", max=1)["newest"]
         self.page.d.execute_script(SHOWS, "probe", state)
         schedule.must(self.node, "vm", verb, "probe")
