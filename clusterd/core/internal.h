@@ -345,6 +345,8 @@ void core_disk_result(struct core_state *st, struct core_vm *vm, const struct co
 		      const struct core_result *result);
 /* One disk at a time, at its volume's owner; true when all are done. */
 bool core_disks_step(struct core_state *st, uint16_t index, enum core_effect_kind kind);
+/* The source has not got its temporary checkpoint: the clone, if there is one, fails. */
+void core_clone_abort(struct core_state *st, const struct core_vm *source, const char *why);
 
 /* migrate.c */
 /* By rung LIVE to QUICK.  drain: an aborted move goes on with the next rung, see drain.c. */

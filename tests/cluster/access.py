@@ -46,7 +46,8 @@ OWN_FILES = re.compile(r'"(/var/lib/holdfast/state\.db|/run/holdfast/lease|/dev/
                        r'|/proc/self/oom_score_adj|[a-z]+\.log(\.1)?"|/shared/beat-1|/dev/kvm"'
                        r'|/sys/class/block/sda/device/rescan")')
 OPERATOR_VERBS = {f"vm-{word}" for word in """start stop pause resume save reboot reset nmi migrate
-    cancel agent checkpoint-create checkpoint-apply checkpoint-delete checkpoint-merge""".split()}
+    cancel agent checkpoint-create checkpoint-set checkpoint-apply checkpoint-delete
+    checkpoint-merge""".split()}
 EXCHANGES = []  # (verb, request, status, reply)
 
 

@@ -54,9 +54,9 @@ def copy_hold(c, stamp):
     """Returns the task of a clone that must get this stamp, and not the one written afterwards."""
     write(c, stamp)
     hold(c, True)
-    task = c.must(c.nodes[0], "vm", "clone", "live", "copy", "--volume", "vol2", "--no-wait")["job"]
+    task = c.must(c.nodes[0], "vm", "clone", "live", "fork", "--volume", "vol2", "--no-wait")["job"]
     wait_until(c.setup_s, "stuck", lambda: "no partial copy" * (
-        "~" not in c.shell(c.nodes[0], f"ls {STORAGE}/vol2 | grep '^copy' || true")))
+        "~" not in c.shell(c.nodes[0], f"ls {STORAGE}/vol2 | grep '^fork' || true")))
     write(c, stamp + 1)
     return str(task)
 
@@ -65,7 +65,7 @@ def cancel(c, task):
     assert c.ctl(c.nodes[0], "vm", "checkpoint", "create", "live").body["code"] == "EBUSY"
     c.must(c.nodes[0], "task", "cancel", task)
     wait_until(c.setup_s, "stuck", lambda: "the clone still exists" * (
-        c.ctl(c.nodes[0], "vm", "show", "copy").status == 0))
+        c.ctl(c.nodes[0], "vm", "show", "fork").status == 0))
 
 
 def migrate(c, _):
@@ -92,10 +92,10 @@ def running_vm_is_cloned(c):
     c.must(node, "vm", "start", "live", "--to", other_than(c, owner(c)))
     c.must(node, "vm", "checkpoint", "create", "live", "first")
     before, generation = files(c), shown(c, "live")["generation"]
-    plan = c.must(node, "vm", "clone", "live", "copy", "--plan")
+    plan = c.must(node, "vm", "clone", "live", "fork", "--plan")
     assert "keeps running" in plan["items"][-1]["steps"][0] and plan["finished"], plan
     for how in "--linked", "--instant":
-        assert "stopped template" in c.ctl(node, "vm", "clone", "live", "copy", how).body["error"]
+        assert "stopped template" in c.ctl(node, "vm", "clone", "live", "fork", how).body["error"]
     assert files(c) == before
     for number, event in enumerate((cancel, move_owner, restart_copier, migrate, cut_power)):
         stamp = 10 + 2 * number
@@ -108,11 +108,11 @@ def running_vm_is_cloned(c):
         reply = c.ctl(node, "task", "wait", task)
         assert reply.status == (event is cancel), (event.__name__, reply)
         if event is not cancel:
-            c.must(node, "vm", "start", "copy", "--to", node)
-            seen = disks_of(c.call(node, "guest_disks", "copy", 60))
+            c.must(node, "vm", "start", "fork", "--to", node)
+            seen = disks_of(c.call(node, "guest_disks", "fork", 60))
             assert seen == (Disk(SECTORS).written(0, 8, stamp),), (event.__name__, seen)
-            c.must(node, "vm", "stop", "copy", "--force")
-            c.must(node, "vm", "delete", "copy")
+            c.must(node, "vm", "stop", "fork", "--force")
+            c.must(node, "vm", "delete", "fork")
         files_await(c, "live", before, 2)
         seen = disks_of(c.call(shown(c, "live")["node"], "guest_disks", "live", 60))
         assert seen == (Disk(SECTORS).written(0, 8, stamp + 1),), (event.__name__, seen)

@@ -46,27 +46,6 @@ uint8_t core_clone_layer(const struct core_state *st, const struct core_vm *clon
 							 : l->current;
 }
 
-/* The source's vmm may still write to the layer that the clone wants. */
-static bool checkpoint_is_pending(const struct core_vm *source)
-{
-	return source->op.step == CORE_STEP_LAYER || source->op.step == CORE_STEP_REMAKE ||
-	       (source->op.step == CORE_STEP_SWITCH && !CORE_MUTANT(1600));
-}
-
-bool core_clone_may_copy(const struct core_state *st, const struct core_vm *clone, uint8_t disk)
-{
-	const struct core_vm *source = &st->vms[clone->from - 1];
-	const struct core_volume *v;
-
-	if (core_vm_held(st, source))
-		return false;
-	if (!clone->from_running)
-		return true;
-	v = &st->volumes[source->config.disks[disk].volume];
-	return !checkpoint_is_pending(source) && v->state == CORE_VOLUME_ACTIVE &&
-	       core_node_ok(st, v->owner);
-}
-
 /*
  * csvd serves the files of a running VM only to the VM's node and to their volume's owner.  The
  * owner can go on reading when the VM migrates or fails over.
@@ -76,17 +55,4 @@ uint8_t core_clone_node(const struct core_state *st, const struct core_vm *clone
 	const struct core_vm *vm = clone->from_running ? &st->vms[clone->from - 1] : clone;
 
 	return st->volumes[vm->config.disks[disk].volume].owner;
-}
-
-void core_clone_abort(struct core_state *st, const struct core_vm *source, const char *why)
-{
-	struct core_vm *clone = (struct core_vm *)core_live_clone_of(st, source);
-	char text[CORE_TEXT_MAX];
-
-	if (!clone || CORE_MUTANT(1602))
-		return;
-	core_text_join(text, sizeof(text), "VM ", source->config.name, " was not cloned: ", why,
-		       NULL);
-	core_job_end(st, &clone->job, false, text);
-	core_vm_set(st, clone, CORE_VM_DELETING, core_cause(CORE_WHY_CLONE_ABORTED, 0, 0, 0));
 }

@@ -13,11 +13,7 @@ const struct core_vm *core_live_clone_of(const struct core_state *st, const stru
 bool core_clone_source_fits(const struct core_state *st, const struct core_vm *vm);
 /* The source's layer whose contents the clone gets. */
 uint8_t core_clone_layer(const struct core_state *st, const struct core_vm *clone);
-/* Nothing writes to the files that the clone copies, and their volumes are available. */
-bool core_clone_may_copy(const struct core_state *st, const struct core_vm *clone, uint8_t disk);
 /* The node that copies this disk. */
 uint8_t core_clone_node(const struct core_state *st, const struct core_vm *clone, uint8_t disk);
-/* The source has not got its temporary checkpoint: the clone, if there is one, fails. */
-void core_clone_abort(struct core_state *st, const struct core_vm *source, const char *why);
 
 #endif

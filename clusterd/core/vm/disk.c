@@ -67,6 +67,41 @@ void core_disk_result(struct core_state *st, struct core_vm *vm, const struct co
 	}
 }
 
+void core_clone_abort(struct core_state *st, const struct core_vm *source, const char *why)
+{
+	struct core_vm *clone = (struct core_vm *)core_live_clone_of(st, source);
+	char text[CORE_TEXT_MAX];
+
+	if (!clone || CORE_MUTANT(1602))
+		return;
+	core_text_join(text, sizeof(text), "VM ", source->config.name, " was not cloned: ", why,
+		       NULL);
+	core_job_end(st, &clone->job, false, text);
+	core_vm_set(st, clone, CORE_VM_DELETING, core_cause(CORE_WHY_CLONE_ABORTED, 0, 0, 0));
+}
+
+/* The source's vmm may still write to the layer that the clone wants. */
+static bool checkpoint_is_pending(const struct core_vm *source)
+{
+	return source->op.step == CORE_STEP_LAYER || source->op.step == CORE_STEP_REMAKE ||
+	       (source->op.step == CORE_STEP_SWITCH && !CORE_MUTANT(1600));
+}
+
+/* Nothing writes to the files that the clone copies, and their volume is available. */
+static bool clone_may_copy(const struct core_state *st, const struct core_vm *clone, uint8_t disk)
+{
+	const struct core_vm *source = &st->vms[clone->from - 1];
+	const struct core_volume *v;
+
+	if (core_vm_held(st, source))
+		return false;
+	if (!clone->from_running)
+		return true;
+	v = &st->volumes[source->config.disks[disk].volume];
+	return !checkpoint_is_pending(source) && v->state == CORE_VOLUME_ACTIVE &&
+	       core_node_ok(st, v->owner);
+}
+
 bool core_disks_step(struct core_state *st, uint16_t index, enum core_effect_kind kind)
 {
 	struct core_vm *vm = &st->vms[index];
@@ -89,7 +124,7 @@ bool core_disks_step(struct core_state *st, uint16_t index, enum core_effect_kin
 			continue;
 		v = &st->volumes[disk->volume];
 		if (st->now_ms < vm->retry_ms || core_effect_find(st, 0, 0, CORE_NONE, index) ||
-		    (copies && !core_clone_may_copy(st, vm, i)))
+		    (copies && !clone_may_copy(st, vm, i)))
 			return false;
 		if (v->state != CORE_VOLUME_ACTIVE || !core_node_ok(st, v->owner)) {
 			core_vm_why(vm, CORE_WHY_VM_WAIT_VOLUME, 0, 0);

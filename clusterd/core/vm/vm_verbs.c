@@ -3,6 +3,7 @@
 #include "clusterd/core/internal.h"
 #include "clusterd/core/protect/instant.h"
 #include "clusterd/core/vm/checkpoint_description.h"
+#include "clusterd/core/vm/clone_source.h"
 #include "clusterd/core/vm/ops/conflicts.h"
 #include "clusterd/core/vm/ops/ops.h"
 #include "clusterd/core/vm/place.h"
@@ -372,6 +373,9 @@ void core_op_vm_cancel(struct core_state *st, struct core_vm *vm, const struct c
 {
 	const struct core_migration *m = &vm->migration;
 
+	/* A cancelled merge would keep the clone's temporary checkpoint. */
+	if (!m->phase && core_live_clone_of(st, vm))
+		REFUSE(ans, BUSY, "VM ", cmd->name, " is being cloned to VM ", core_live_clone_of(st, vm)->config.name, "; `task cancel` cancels the clone");
 	if (core_ops_cancel(vm, ans) || (!m->phase && core_merge_cancel(st, vm)))
 		return;
 	if (vm->state != CORE_VM_LIVE || (m->phase != CORE_MIG_INCOMING && m->phase != CORE_MIG_COPY))

@@ -134,6 +134,7 @@ static void a_running_vm_is_cloned(void)
 
 	CU_ASSERT(flow_refused(flow_apply(flow_cmd(CORE_CMD_CHECKPOINT_CREATE, "web")), CL_REASON_BUSY, "cloned to VM shop"));
 	CU_ASSERT_EQUAL(flow_apply(clone("web", "third")), -EBUSY);
+	CU_ASSERT(flow_refused(flow_apply(flow_cmd(CORE_CMD_VM_CANCEL, "web")), CL_REASON_BUSY, "`task cancel`"));
 	flow_settle(0);
 	CU_ASSERT_EQUAL(core_job_find(&st, id)->state, CORE_JOB_DONE);
 	CU_ASSERT_EQUAL(flow_vm("shop")->state, CORE_VM_STOPPED);
