@@ -22,8 +22,7 @@ function one(vm, c, below) {
       mayOperate() && h("div", { class: "actions" },
         vmButton(vm, "Apply", { name: `Apply… ${c.name}`, title: `Apply checkpoint ${c.name}?`, verb: "vm-checkpoint-apply", members, planned: true, danger: true, words: "Changes that are in no checkpoint are lost.",
           fields: [c.settings && { key: "with_settings", label: "Also restore the vCPUs, memory size and NICs", type: "boolean" }] }),
-        description() && vmButton(vm, "Edit", { name: `Edit… ${c.name}`, title: `Edit checkpoint ${c.name}`, does: "Save", verb: "vm-checkpoint-set", fields: [description(c.description)],
-          members: (values) => ({ checkpoint: c.name, ...values }) }),
+        description() && vmButton(vm, "Edit", { name: `Edit… ${c.name}`, title: `Edit checkpoint ${c.name}`, does: "Save", verb: "vm-checkpoint-set", fields: [description(c.description)], members }),
         vmButton(vm, "Delete", { name: `Delete… ${c.name}`, title: `Delete checkpoint ${c.name}?`, verb: "vm-checkpoint-delete", members, planned: true, danger: true,
           words: "The VM keeps its current data, but can no longer return to this checkpoint." }))),
     below);

@@ -4,7 +4,8 @@ import { ask, me } from "/api.js";
 import { h } from "/dom.js";
 import { formDialog, openDialog } from "/form.js";
 import { stop } from "/live.js";
-import { adminActions, button, heading, section } from "/widgets.js";
+import { errorText } from "/query.js";
+import { action, adminActions, button, heading, section } from "/widgets.js";
 
 const addressField = (status, key) => ({ key, label: "Address of this node", type: "choice", required: true,
   choices: status.addresses.map(({ address, nic, default_route: first }) => [address, `${address} (${nic}${first ? ", default route" : ""})`]),
@@ -24,8 +25,12 @@ function reloadDialog(title, next, { fingerprint, warning, added_to_group: group
 
 const create = (status) => formDialog({ title: "Create cluster", does: "Create cluster",
   words: `${status.host_name} becomes the first node of the cluster.`,
-  fields: [{ key: "name", label: "Cluster name", required: true, help: "Letters, digits, and . _ -" }, addressField(status, "address")],
-  submit: async (values) => reloadDialog(`Cluster ${values.name} created`, "Reload the page, then add the other nodes under Nodes.", await ask("cluster-create", values)) });
+  fields: [{ key: "name", label: "Cluster name", type: "name", required: true, help: "Letters, digits, and . _ -" }, addressField(status, "address")],
+  async submit(values) {
+    const reply = await ask("cluster-create", values);
+    history.replaceState(null, "", "#/setup");
+    reloadDialog(`Cluster ${values.name} created`, "Reload the page. The setup guide then leads through the next steps.", reply);
+  } });
 
 const join = (status) => formDialog({ title: "Join cluster", does: "Join cluster",
   words: `In the console of a member, open Nodes > Add node, enter the host name ${status.host_name}, and copy the join information.`,
@@ -39,11 +44,11 @@ const join = (status) => formDialog({ title: "Join cluster", does: "Join cluster
 export function view({ status }) {
   const obstacle = status.host_name_error || (status.addresses.length ? "" : "this node has no network address");
   const offer = (id, title, text, label, open) => section(title, id, h("p", null, text),
-    adminActions(button(label, () => open(status), { class: "primary", disabled: Boolean(obstacle) })));
+    adminActions(action(label, () => open(status), { primary: true, local: true, blocked: obstacle })));
 
   return [heading(`${status.host_name || "This node"} is not in a cluster`),
     status.outside ? h("p", null, `${status.outside.text}.`) : null,
-    obstacle ? h("p", { class: "error", role: "alert" }, `${obstacle[0].toUpperCase()}${obstacle.slice(1)}.`) : null,
+    obstacle && errorText(obstacle),
     status.outside ? null : offer("create", "First node", "Create the cluster on one node only.", "Create cluster…", create),
     offer("join", "Further node", "Join an existing cluster with the join information from one of its members.", "Join cluster…", join)];
 }

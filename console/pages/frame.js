@@ -20,6 +20,7 @@ const byName = new Intl.Collator(undefined, { numeric: true }).compare;
 let wanted = "", menuOpen = false;
 
 export const permitted = (id) => (me.limited ? LIMITED_PAGES.includes(id) : id !== "access" || mayChange());
+const isMember = (s) => Boolean(s?.cluster) && !s.addresses; // a removed node is offered its addresses to join with
 const objectsOf = (s, kind) => (permitted(kind) && s?.[`${kind}s`]) || [];
 
 addEventListener("hashchange", () => { wanted = ""; menuOpen = false; });
@@ -68,7 +69,7 @@ function search(s) {
 }
 
 export function header(s, logout) {
-  const member = Boolean(s?.cluster);
+  const member = isMember(s);
   return [button("Skip to the page's content", () => document.getElementById("main").focus(), { class: "skip" }),
     member && button("Menu", () => { menuOpen = !menuOpen; redraw(); }, { class: "opener", "aria-expanded": String(menuOpen), "aria-controls": "side" }),
     h("a", { class: "brand", href: "#/", "data-key": "brand" }, h("img", { src: "/holdfast.svg", alt: "", width: 24, height: 24 }), s?.cluster || "Holdfast"),
@@ -96,7 +97,7 @@ function branch(s, where, [kind, heading, listPage]) {
     things.length > names.length && h("li", { "data-key": " all" }, h("a", { href: address(listPage) }, `All ${things.length}…`))));
 }
 
-export const side = (s, where) => s?.cluster && h("div", { class: menuOpen && "open" },
+export const side = (s, where) => isMember(s) && h("div", { class: menuOpen && "open" },
   h("nav", { class: "pages", "aria-label": "Pages" }, NAVIGATION.filter(([, id]) => permitted(id))
     .map(([text, ...ids]) => h("a", { href: address(ids[0]), "aria-current": ids.includes(where.id) && "page" }, text))),
   h("nav", { class: "tree", "aria-label": "Objects" }, BRANCHES.map((row) => branch(s, where, row))));

@@ -17,13 +17,13 @@ export const nodeTable = (s) => table("Nodes", [
 ], s.nodes, "The cluster has no nodes.");
 
 const joinSteps = (name, { join_information, expires_s }) => infoDialog(`Add node ${name}`, h("ol", { class: "instructions" },
-  h("li", null, `Install Holdfast on ${name}. Connect the node to the same LUNs and create the same bridges as on the other nodes.`),
+  h("li", null, `Install the packages holdfast and holdfast-console on ${name}. The node gets the cluster's iSCSI targets, shares and switches when it joins.`),
   h("li", null, `Within ${span(expires_s * 1000)}, open https://${name}:7403/, choose Join cluster, and paste this join information:`, h("code", { class: "copy" }, join_information),
     "In a shell, give the same text to clusterctl cluster join --token."),
-  h("li", null, "When the node is listed as up, run Cluster > Validation.")));
+  h("li", null, "Give the node access to the LUNs on the array. When the node is listed as up, run Cluster > Validation.")));
 
 const add = () => formDialog({ title: "Add node", does: "Create join information",
-  fields: [{ key: "name", label: "Host name", required: true, help: "The new node's short host name. Only that node can use the join information" }],
+  fields: [{ key: "name", label: "Host name", type: "name", required: true, help: "The new node's short host name. Only that node can use the join information" }],
   submit: async ({ name }) => joinSteps(name, await ask("cluster-token", { name })) });
 
 export const nodeList = (s) => [adminActions(action("Add node…", add, { primary: s.nodes.length < 3 }), linksButton(s)), nodeTable(s)];

@@ -33,9 +33,12 @@ const migrateButton = (s, vm) => vmButton(vm, "Migrate", { title: `Migrate VM ${
   blocked: (vm.migration && "the VM is being migrated") || unlessRunning(vm) || (!s.nodes.some((n) => n.state === "up" && n.name !== vm.node) && "no other node is up") });
 
 function cloneBlocked(s, vm) {
-  if (vm.disks.some((d) => d.shared)) return "a VM with a shared disk cannot be cloned";
-  if (vm.state === "running") return s.level < 11 && "cloning a running VM needs functional level 11";
-  return vm.state !== "stopped" && `the VM is ${vm.state}`;
+  const writable = vm.disks.filter((d) => !d.readonly && !d.cdrom), passedThrough = (d) => s.volumes.find((v) => v.name === d.volume)?.pass_through;
+  const always = (!["running", "stopped", "failed"].includes(vm.state) && `the VM is ${vm.state}`) || (vm.saved && "the VM is saved; start it first")
+    || (vm.disks.some((d) => d.shared || passedThrough(d)) && "the VM has a shared disk or a pass-through LUN") || (vm.layers?.busy && "the VM's disks are being changed");
+  if (always || vm.state !== "running") return always;
+  return (s.level < 11 && "cloning a running VM needs functional level 11") || (vm.paused_by_operator && "the VM is paused; resume it first")
+    || ((!writable.length || writable.some((d) => !d.volume || /\.a?vhd$/i.test(d.path))) && "the running VM's disks take no checkpoint; shut the VM down first");
 }
 
 const cloneButton = (s, vm) => vmButton(vm, "Clone", { verb: "vm-clone", blocked: cloneBlocked(s, vm),

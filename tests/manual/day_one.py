@@ -105,14 +105,14 @@ def esxi_start():
 
 
 @contextlib.contextmanager
-def source_serve():
+def source_serve(*more_disks, busy=True):
     """Starts ESXi with the VM crm. Yields the values of the page's words in capitals, and crm."""
     with contextlib.closing(esxi_start()) as esxi:
         disk = machine.Disk(Path("tests/manual/boot.bin").read_bytes().ljust(8 << 20, b"\1"))
         values = {"ESXI": ESXI, "FINGERPRINT": esxi.fingerprint, "PORTALS": SAN,
                   "EXPORT": f"{SAN}:/", "UPLINK": "eth3", "ACCOUNT": "alice"}
         values |= {f"SECOND{i}": f"10.77.0.{10 + i}" for i in (1, 2, 3)}
-        yield values, esxi.vm("crm", disks=[disk], nics=["Office"])
+        yield values, esxi.vm("crm", disks=[disk, *more_disks], nics=["Office"], busy=busy)
 
 
 def follow(servers, commands, values):

@@ -9,6 +9,7 @@ import os
 import re
 import subprocess
 import sys
+import tempfile
 import time
 from pathlib import Path
 from types import SimpleNamespace
@@ -17,7 +18,6 @@ from typing import NamedTuple
 import day_one  # extends the path
 import pages
 
-import browser_day
 from cluster import wait_until
 from lab import Lab, lab
 from native.layered import config
@@ -25,10 +25,14 @@ from vmware import fixture, machine
 
 sys.path.append(str(pages.ROOT / "tests/lab/console"))
 import browser  # noqa: E402
+import browser_day  # noqa: E402
+from by_label import Person  # noqa: E402
 
 USER, PASSWORD = "alice", "ecila"
 # What Debian's installer leaves. Only n1 runs apt, so the installation's output is about n1.
 INSTALLER = f"hostname n1; usermod -aG sudo {USER}; echo {USER}:{PASSWORD} | chpasswd"
+# The repository as on day one, and the packages as in the console's guide.
+INSTALLATION = (day_one.PAGE, day_one.INSTALLATION), ("docs/guide/console.md", "Install")
 PACKAGES, STAGE = Path("day-one-packages").absolute(), Path("day-one-stage").absolute()
 
 
@@ -54,8 +58,9 @@ def install(servers, packages):
         subprocess.run([pages.ROOT / "tests/package/package.sh", "--pack", PACKAGES], check=True)
         packages = PACKAGES
     suite = re.search("VERSION_CODENAME=(.*)", Path("/etc/os-release").read_text("utf-8"))[1]
-    commands = [c for c in pages.commands(day_one.PAGE, pages.read(day_one.PAGE))
-                if c.section == day_one.INSTALLATION]
+    commands = [c for page, section in INSTALLATION for c in pages.commands(page, pages.read(page))
+                if c.section == section
+                and (page != day_one.PAGE or not c.text.startswith("apt install"))]
     output = day_one.install(servers, commands, packages, suite, INSTALLER)
     assert "https://n1:7403/" in output, "the installation prints no URL"
     kept("fingerprint").write_text(re.search(browser_day.FINGERPRINT, output)[0], "ascii")
@@ -99,20 +104,32 @@ def page_open(hosts, shots):
                                         spki="", shots=shots, quick=False, password=PASSWORD))
 
 
+def data_disk():
+    """An ext4 file system with the file that the story restores."""
+    with tempfile.TemporaryDirectory() as work:
+        Path(work, "tree").mkdir()
+        Path(work, "tree", browser_day.LETTER).write_bytes(browser_day.LETTER_TEXT)
+        subprocess.run(["mke2fs", "-q", "-t", "ext4", "-d", f"{work}/tree", f"{work}/disk", "8M"],
+                       check=True)
+        return machine.Disk(Path(work, "disk").read_bytes())
+
+
 def play(servers, steps, shots):
     hosts = {node: config.address(node, "mgmt") for node in servers.nodes}
-    with day_one.source_serve() as (values, source):
+    with day_one.source_serve(data_disk(), busy=False) as (values, source):
         values |= {f"ADDRESS{node[1:]}": Lab.address(node) for node in servers.nodes}
         site = Site(values, source, servers, hosts, kept("fingerprint").read_text("ascii"))
         page = page_open(hosts, shots)
+        person = Person(page)
         try:
             if steps[0] is not browser_day.STEPS[0]:
-                browser_day.log_in(page, site, "n1")
+                browser_day.log_in(person, site, "n1")
             for step in steps:
                 began = time.monotonic()
-                step(page, site)
+                step(person, site)
                 page.clean()
                 print(f"ok: {step.__name__} ({time.monotonic() - began:.0f} s)")
+            browser_day.typed_check(person, site)
         finally:
             page.d.quit()
 

@@ -11,7 +11,7 @@ from selenium.webdriver.support.select import Select
 # With `row`, only those in the table row, list item or group that names it.
 FIND = """const [selector, text, row] = arguments;
 const top = [...document.querySelectorAll("dialog")].pop() || document.body;
-const says = (e) => e.innerText.trim() === text || e.innerText.trim().startsWith(`${text} (`);
+const says = (e) => e.innerText.replace(/\\s+/g, " ").trim().replace(/ \\(.*/, "") === text;
 const inRow = (e) => !row || e.closest("tr, li, [role=group], fieldset, .field, section")
   ?.innerText.includes(row);
 return [...top.querySelectorAll(selector)].find((e) => e.checkVisibility() && says(e) && inRow(e)
