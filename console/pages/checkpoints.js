@@ -4,9 +4,10 @@ import { mayOperate } from "/api.js";
 import { nameField, namesOf } from "/choices.js";
 import { h } from "/dom.js";
 import { clock } from "/format.js";
-import { changeButton } from "/plan.js";
-import { vmButton } from "/vm-actions.js";
 import { live } from "/live.js";
+import { changeButton } from "/plan.js";
+import { unlessStopped } from "/power.js";
+import { vmButton } from "/vm-actions.js";
 import { section } from "/widgets.js";
 
 const children = (vm, on) => vm.checkpoints.filter((c) => c.on === on);
@@ -20,7 +21,7 @@ function one(vm, c, below) {
       h("div", null, h("strong", null, c.name), " ", h("span", { class: "quiet" }, clock(c.ts_ms)), c.memory && h("span", { class: "tag" }, "with memory"),
         c.name === vm.checkpoint && h("span", { class: "tag" }, "current parent"), c.description && h("p", { class: "prose" }, c.description)),
       mayOperate() && h("div", { class: "actions" },
-        vmButton(vm, "Apply", { name: `Apply… ${c.name}`, title: `Apply checkpoint ${c.name}?`, verb: "vm-checkpoint-apply", members, planned: true, danger: true, words: "Changes that are in no checkpoint are lost.",
+        vmButton(vm, "Apply", { name: `Apply… ${c.name}`, title: `Apply checkpoint ${c.name}?`, verb: "vm-checkpoint-apply", members, planned: true, danger: true, blocked: unlessStopped(vm), words: "Changes that are in no checkpoint are lost.",
           fields: [c.settings && { key: "with_settings", label: "Also restore the vCPUs, memory size and NICs", type: "boolean" }] }),
         description() && vmButton(vm, "Edit", { name: `Edit… ${c.name}`, title: `Edit checkpoint ${c.name}`, does: "Save", verb: "vm-checkpoint-set", fields: [description(c.description)], members }),
         vmButton(vm, "Delete", { name: `Delete… ${c.name}`, title: `Delete checkpoint ${c.name}?`, verb: "vm-checkpoint-delete", members, planned: true, danger: true,

@@ -47,6 +47,14 @@ function networkDetails({ kind, settings: { vlan, vni, trunk, switch: parent, ty
 
 const definitions = (kinds, none) => asked("network-list", ({ objects }) => kinds.flatMap((kind) => objects.filter((o) => o.kind === kind)).map((o) => row(o.name, ...networkDetails(o))), none);
 const bridges = () => onNodes((node) => node.nics.filter((nic) => nic.kind === "bridge"), (nic) => nic.name, () => "bridge", "The nodes have no bridge.");
+
+// A new NIC most likely belongs where the NICs of the running VMs are.
+function mostUsedFirst(list) {
+  const uses = new Map();
+  for (const { network } of lookup("network-list").reply?.ports || []) uses.set(network, (uses.get(network) || 0) + 1);
+  return { ...list, rows: list.rows.sort(([a], [b]) => (uses.get(b) || 0) - (uses.get(a) || 0)) };
+}
+
 export const isRepository = (location) => /^(repo|s3):/.test(location);
 const targets = (test) => (live.status.backup_targets || []).filter((t) => test(t.settings.location)).map((t) => row(t.name, t.settings.location));
 
@@ -66,8 +74,8 @@ export const LISTS = {
   resource: () => ({ rows: sorted((live.status.resources || []).map((r) => row(r.name, r.state))), none: "The cluster has no resource." }),
   "backup-target": () => ({ rows: targets(() => true), none: "The cluster has no backup target. Add a target first." }),
   repository: () => ({ rows: targets(isRepository), none: "The cluster has no repository." }),
-  network: () => joined([definitions(["network", "switch"]), bridges(), { rows: Object.keys(live.status.bridges || {}).map((name) => row(name, "in use")) }],
-    "The cluster has no network. Create a switch under Networks."),
+  network: () => mostUsedFirst(joined([definitions(["network", "switch"]), bridges(), { rows: Object.keys(live.status.bridges || {}).map((name) => row(name, "in use")) }],
+    "The cluster has no network. Create a switch under Networks.")),
   switch: () => definitions(["switch"], "The cluster has no switch."),
   bridge: bridges,
   acl: () => definitions(["acl"], "The cluster has no ACL."),

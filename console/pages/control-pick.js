@@ -71,6 +71,7 @@ function checkList(spec, held, set) {
     rows.length > 0 && h("div", { class: "checks", "data-key": "checks" }, matching.slice(0, ROWS_SHOWN).map(([value, text, blocked]) =>
       checkLine(`${rank(value)}${text}${blocked ? `: ${blocked}` : ""}`, held.chosen.includes(value), toggle(value), { name: spec.key, value, disabled: Boolean(blocked) }))),
     rows.length >= FILTER_FROM && h("small", null, `${held.chosen.length} of ${rows.length} selected.`, matching.length > ROWS_SHOWN && ` Only the first ${ROWS_SHOWN} are shown; use the filter.`),
+    spec.unset === "any" && !held.chosen.length && h("small", null, "None is selected, so any may be used."),
     list.loading && h("small", null, "Loading…"), listNotes(list)];
 }
 

@@ -32,7 +32,7 @@ export const stateFor = (object, thing) => stateWords(thing).replace(/,|$/, `${a
 export function clock(ms) {
   const d = new Date(ms), today = new Date().toDateString() === d.toDateString();
   const time = d.toLocaleTimeString([], { hour: "2-digit", minute: "2-digit", second: "2-digit", hour12: false });
-  return today ? time : `${d.toLocaleDateString([], { month: "short", day: "numeric" })}, ${time}`;
+  return today ? time : `${d.toLocaleDateString([], { year: d.getFullYear() === new Date().getFullYear() ? undefined : "numeric", month: "short", day: "numeric" })}, ${time}`;
 }
 
 export const count = (n, one, many = `${one}s`) => `${n} ${n === 1 ? one : many}`;

@@ -14,7 +14,7 @@ const NAVIGATION = [["Overview", "", "setup"], ["VMs", "vms", "new-vm", "import"
   ["Backups", "backups", "backup-files"], ["Replicas", "replicas"], ["Resources", "resources"], ["Tasks", "tasks"], ["Events", "events"], ["Drill", "drill"],
   ["Cluster", "cluster"], ["Access", "access"]];
 // [page of one object, heading, page of the list]
-const BRANCHES = [["vm", "Virtual machines", "vms"], ["node", "Nodes", "nodes"], ["volume", "Volumes", "storage"]];
+const BRANCHES = [["vm", "VMs", "vms"], ["node", "Nodes", "nodes"], ["volume", "Volumes", "storage"]];
 const LEAVES_SHOWN = 60, MATCHES_SHOWN = 12;
 const byName = new Intl.Collator(undefined, { numeric: true }).compare;
 let wanted = "", menuOpen = false;

@@ -61,7 +61,7 @@ export async function submit(title, verb, members) {
 export const change = (title, verb, members) => submit(title, verb, members).catch((e) => notice(about(title, e.message), "bad"));
 
 function step(item) {
-  const way = item.from && item.to && item.from !== item.to ? `${item.from} → ${item.to}` : item.to || item.from || "";
+  const way = item.from && item.to && item.from !== item.to ? `${item.from} → ${item.to}` : item.to || item.from ? `on ${item.to || item.from}` : "";
   return h("li", { class: item.blocker ? "blocked" : null },
     h("strong", null, `${item.object === "vm" ? "VM" : item.object} ${item.name}`), ` ${METHODS[item.method] || item.method}`, way ? h("span", { class: "way" }, way) : null,
     h("span", { class: "quiet" }, consoleWords(item.blocker) || (item.end_ms >= 1000 ? `about ${span(item.end_ms - item.begin_ms)}, ${item.measured ? "as measured" : "assumed"}` : "")),
@@ -79,7 +79,7 @@ export function planShow(plan) {
     plan.items.length ? h("ol", { class: "plan" }, plan.items.map(step)) : h("p", null, "No VM and no volume is affected."),
     plan.unchecked && h("p", { class: "quiet" }, `Not checked for your role: ${plan.unchecked}.`),
     h("p", { class: plan.finished ? "quiet" : "strong" },
-      plan.finished ? (plan.items.length ? `Estimated duration: ${span(plan.end_ms)}.` : "") : "The marked steps are blocked. The other steps will run."),
+      plan.finished ? (plan.items.length && plan.end_ms >= 1000 ? `Estimated duration: ${span(plan.end_ms)}.` : "") : "The marked steps are blocked. The other steps will run."),
   ];
 }
 

@@ -35,7 +35,7 @@ acl create web --rules 'deny in tcp port 22'
 vm create erp MACHINE --net vmbr0 --disk vol1/erp.img,size=16M --disk vol2/erp.vhdx,size=1G,thin
 vm set erp --display-name Buchhaltung --tags finance,prod --description '<b>Runs</b> the accounts'
 vm create files MACHINE --net vmbr0 --disk vol1/files.img --tags prod
-vm create web MACHINE --net vmbr0 --disk vol1/web.img,size=8M --anti-affinity front
+vm create web --os linux --display --net vmbr0 --disk vol1/web.img,size=8M --anti-affinity front
 vm create debian-template MACHINE --disk vol1/debian-template.img,size=8M --template on
 vm create dc1 --os windows-server-2025 --net vmbr0 --disk vol1/dc1.vhdx,size=64G,thin \
     --cdrom vol1/iso/windows-server-2025.iso

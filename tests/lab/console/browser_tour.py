@@ -24,7 +24,7 @@ OBJECT = re.compile(r"\b(VMs?|nodes?|volumes?|targets?|networks?|switch|bridge|L
                     r"peer|job|tags?|group|path|disk|image|ISO|agent|template|uplinks?|resources?)\b",
                     re.I)
 # New names, addresses, and a fence agent's own parameters.
-TYPED = re.compile(r"^(New |Name |Address |Plug of |Directory on every node)|^[a-z_]+$")
+TYPED = re.compile(r"^(New |Name |Address |Plug of |Directory on every node|Asset tag)|^[a-z_]+$")
 # The buttons that open a dialog. The rows of a table have the same buttons, so the first stands for all.
 OPENERS = """const seen = new Set();
 return [...document.querySelectorAll("main button")].filter((b) => {
@@ -48,7 +48,7 @@ VM_TABS = "", "console", "devices", "settings", "checkpoints", "backups", "repli
 OBJECT_PAGES = [*(f"vm/erp/{tab}" for tab in VM_TABS),
                 *(f"vm/dc1/{tab}" for tab in ("", "console", "devices", "backups")),
                 *(f"volume/vol1/{tab}" for tab in ("", "files", "files/iso", "locks")),
-                "volume/vol2", "backups/targets/nas"]
+                "vm/web/console", "volume/vol2", "backups/targets/nas"]
 
 
 def settled(p):
@@ -93,6 +93,9 @@ def dialog_problems(p, page, seen):
         if title not in seen:
             seen.add(title)
             found += problems(p, f"{page}--{slug(title)}")
+            # Only the plan can tell whether the array has enlarged a LUN.
+            found += [f"{page}: '{title}' is offered, but: {text}"
+                      for text in p.texts("dialog .preview .error") if "fills its LUN" not in text]
             if p.d.execute_script("const more = document.querySelector('dialog .more');"
                                   "return more && (more.open = true)"):
                 found += problems(p, f"{page}--{slug(title)}-more")
@@ -186,9 +189,9 @@ def efforts(p):
         p.says("VM erp-restored is restored", 300)
 
     def display(person):
-        person.open("erp")
+        person.open("web")
         person.tab("Display")
-        p.until("the display connects", lambda: any(p.texts("[data-key=screen] .said")))
+        p.says("Connected to web")
 
     def files(person):
         backups(person)
