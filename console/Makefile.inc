@@ -39,6 +39,10 @@ operations-console: operations-stage
 	$(srcdir)/tests/operations/web_console.py $(STAGE)
 	$(srcdir)/tests/operations/two_sites.py $(STAGE) console
 	$(srcdir)/tests/operations/two_sites.py $(STAGE) console_backups --nodes 1
+.PHONY: console-tour
+console-tour: operations-stage
+	$(srcdir)/tests/operations/console_tour.py $(STAGE)
+EXTRA_DIST += tests/lab/console/browser_tour.py tests/lab/console/by_label.py tests/operations/console_tour.py
 EXTRA_DIST += bench/console tests/cluster/console_scale.py tests/cluster/console_setup.py tests/lab/console/browser_outage.py tests/lab/console/browser_protect.py tests/lab/console/browser_storage.py tests/operations/web_console.py
 
 pagesdir = $(pkgdatadir)/console

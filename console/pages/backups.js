@@ -31,8 +31,8 @@ function resultActions(s, reply, { name: vm, job, point_ms: newest }) {
 const results = (s, reply) => section("VMs", "backups", grid({ label: "Backed-up VMs", rows: s.backups.map((b) => ({ ...b, id: `${b.name}/${b.job}` })), sort: 0, empty: "No job has run yet.",
   text: (b) => [b.name, b.job, b.state].join(" "), columns: [
     ["VM", (b) => h("a", { href: address("vm", b.name, "backups") }, b.name), null, (b) => b.name], ["Job", (b) => b.job], ["State", health],
-    ["Newest", (b) => when(b.point_ms), null, (b) => b.point_ms], ["Written", (b) => bytes(b.sent_bytes), "number"], ["Kept", (b) => b.points, "number"],
-    ["Size", (b) => bytes(b.stored_bytes), "number"], ["Verified", (b) => when(b.verified_ms)], ["Note", note], ["", (b) => resultActions(s, reply, b), "controls"]] }));
+    ["Newest", (b) => when(b.point_ms), null, (b) => b.point_ms], ["Kept", (b) => b.points, "number"],
+    ["Size", (b) => bytes(b.stored_bytes), "number"], ["Verified", (b) => when(b.verified_ms)], ["Note", note, "note"], ["", (b) => resultActions(s, reply, b), "controls"]] }));
 
 const withDefinitions = (render) => () => loaded(backupDefinitions(), (reply) => [pendingSheets(reply.targets), render(reply)]);
 

@@ -87,7 +87,7 @@ export function view({ status: s }) {
   if (!mayChange()) return [heading(title()), h("p", { class: "empty" }, "Creating a VM needs the admin role.")];
   return [
     heading(title()),
-    !fileVolumes().length && h("p", { class: "stale", "data-key": "no-volume" }, "The cluster has no volume for the VM's disks. ", h("a", { href: "#/setup/storage" }, "Set up the storage first.")),
+    !fileVolumes().length && h("p", { class: "caution", "data-key": "no-volume" }, "The cluster has no volume for the VM's disks. ", h("a", { href: "#/setup/storage" }, "Set up the storage first.")),
     wizardSteps(steps, step),
     h("form", { id: "wizard", novalidate: true, "data-key": `step-${step}`, onsubmit: (e) => { e.preventDefault(); advance(s, steps); } },
       last && review(steps), fieldList(specsOf(steps, step), wizard),

@@ -23,11 +23,12 @@ function parameterField(p) {
   return p.secret ? { ...spec, type: "password" } : spec;
 }
 
-const unfenced = (s) => s.nodes.filter((n) => !s.fence_devices.some((d) => d.nodes.some((p) => p.node === n.name)));
+// The cluster uses a device for a node only after the device has reported that node as powered on.
+export const isFenced = (s, n) => s.fence_devices.some((d) => d.nodes.some((p) => p.node === n.name && p.seen_on));
 
 // A BMC belongs to one node. A PDU or hypervisor serves several, each at its own plug.
 const fieldsOf = (s) => [() => ({ key: "agent", label: "Agent", type: "choice", list: agents(), required: true }),
-  { key: "nodes", option: "node", label: "Nodes", type: "nodes", required: true, value: namesOf(unfenced(s)).slice(0, 1), list: LISTS.node(), help: "One node for a BMC; several for a PDU" },
+  { key: "nodes", option: "node", label: "Nodes", type: "nodes", required: true, value: namesOf(s.nodes.filter((n) => !isFenced(s, n))).slice(0, 1), list: LISTS.node(), help: "One node for a BMC; several for a PDU" },
   ({ agent, nodes = [] }) => [nameField(nodes.length === 1 ? `bmc-${nodes[0]}` : "pdu", namesOf(s.fence_devices)),
     parametersOf(agent).filter((p) => p.settable && !p.deprecated && !USELESS.includes(p.name)).sort((a, b) => rank(a) - rank(b)).map(parameterField),
     parametersOf(agent).some((p) => p.name === "plug") && nodes.map((node) => ({ key: `plug-${node}`, label: `Plug of ${node}`, optional: true, advanced: nodes.length === 1 && !parametersOf(agent).find((p) => p.name === "plug").required }))],

@@ -5,13 +5,14 @@ import { namesOf } from "/choices.js";
 import { definitionDialog, settingLines } from "/definitions.js";
 import { h } from "/dom.js";
 import { same } from "/form.js";
-import { bytes } from "/format.js";
+import { bytes, list } from "/format.js";
 import { grid } from "/grid.js";
 import { live } from "/live.js";
 import { health, networkMap } from "/network-map.js";
 import { complete, planOf, planView, requestButton } from "/plan.js";
 import { errorText, loaded, query, redraw, refresh, silentNodes } from "/query.js";
 import { action, adminActions, badge, button, heading, link, menu, section, table, tabs } from "/widgets.js";
+import { consoleWords } from "/words.js";
 
 export const title = () => "Networks";
 
@@ -91,10 +92,14 @@ function clusterName(s) {
 
 function withNetworks(render) {
   const { reply, previous, error } = query("network-list", {}, live.events[0]?.id);
-  return loaded({ reply: reply || previous, error }, (shown) => [silentNodes(shown, "The networks"), shown.warnings.map(({ node, text }) => errorText(`Node ${node}: ${text}`)), render(shown)]);
+  return loaded({ reply: reply || previous, error }, (shown) => [silentNodes(shown, "The networks"), render(shown)]);
 }
 
-export const vmNetworks = () => withNetworks((reply) => [definitions(reply, "switch"), definitions(reply, "network"), networkMap(reply)]);
+// Nodes that are set up alike have the same warnings.
+const warnings = (reply) => [...new Set(reply.warnings.map(({ text }) => text))].map((text) => h("p", { class: "caution" },
+  `${list(reply.warnings.filter((w) => w.text === text).map((w) => w.node))}: ${consoleWords(text)}`));
+
+export const vmNetworks = () => withNetworks((reply) => [warnings(reply), definitions(reply, "switch"), definitions(reply, "network"), networkMap(reply)]);
 
 export const view = ({ status: s, name }) => [heading(title(), button("Refresh", refresh)), tabs("#/networks", name, [
   ["", "Switches and networks", vmNetworks], ["nics", "NICs of VMs", () => withNetworks((reply) => ports(reply.ports))], ["acls", "ACLs", () => withNetworks((reply) => definitions(reply, "acl"))],

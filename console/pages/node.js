@@ -4,6 +4,7 @@ import { address } from "/address.js";
 import { mayChange } from "/api.js";
 import { h } from "/dom.js";
 import { eventList, eventsOf } from "/events.js";
+import { isFenced } from "/fencing.js";
 import { count, list, mib, stateFor } from "/format.js";
 import { changeButton, requestButton } from "/plan.js";
 import { usage } from "/usage.js";
@@ -30,7 +31,7 @@ function actions(s, n) {
       changeButton("Resume with failback", subject, "node-resume", { name, failback: true }, { blocked: !away && "the node is not paused" }),
       requestButton("Simulate failure", { title: `If node ${name} lost its power now`, does: "", verb: "node-fail", members, planned: true, words: "Only a forecast: this never cuts a node's power." }),
       requestButton("Fence", { title: `Fence node ${name}?`, does: "Fence the node", verb: "node-fence", members, planned: true, danger: true,
-        blocked: (s.disarmed && "the cluster is disarmed") || (!s.fence_devices.some((d) => d.nodes.some((p) => p.node === name)) && "the node has no fence device"),
+        blocked: (s.disarmed && "the cluster is disarmed") || (!isFenced(s, n) && "the node has no working fence device"),
         words: "The node is powered off by its fence device. Its VMs restart on other nodes." }),
       requestButton("Remove", { title: `Remove node ${name} from the cluster?`, verb: "node-remove", members, planned: true, danger: true, blocked: n.corosync && "the node is up; drain the node and power it off first" })));
 }

@@ -4,6 +4,7 @@ import { address } from "/address.js";
 import { mayChange } from "/api.js";
 import { h } from "/dom.js";
 import { changedWords } from "/drill.js";
+import { isFenced } from "/fencing.js";
 import { bytes, count, list, span, stateWords, tone, unreachableSince } from "/format.js";
 import { nodeTable } from "/nodes.js";
 import { missing } from "/setup.js";
@@ -29,6 +30,7 @@ export function concerns(s) {
     if (s.witness.trouble && !cut.includes(s.node)) add("warn", "Witness", `unreachable from ${s.node}: ${s.witness.trouble}`);
     if (s.witness.mount_problem) add("warn", "Witness", `on ${s.node}, ${s.witness.mount_problem}`);
   }
+  for (const d of s.fence_devices) if (d.failing) add("warn", h("a", { href: "#/cluster/fencing" }, `Fence device ${d.name}`), d.reason);
   if (s.outside) add("bad", `Node ${s.node}`, s.outside.text);
   if (s.frozen_reason) add("bad", `Node ${s.node}`, `the VMs are frozen: ${s.frozen_reason}`);
   if (s.trouble) add("bad", `Node ${s.node}`, s.trouble);
@@ -107,7 +109,7 @@ function headline(s, what) {
 }
 
 function protection(s) {
-  const powered = s.nodes.filter((n) => s.fence_devices.some((d) => d.nodes.some((p) => p.node === n.name && p.seen_on)));
+  const powered = s.nodes.filter((n) => isFenced(s, n));
   const watched = s.leases.filter((l) => l.state === "joined"), dogs = watched.filter((l) => l.watchdog).length;
   const losses = s.quorate ? s.spare.losses : 0;
 
@@ -122,7 +124,7 @@ function protection(s) {
     h("section", { class: "card", "aria-labelledby": "protects" }, h("h2", { id: "protects" }, "Data protection"),
       facts([
         ["Reservations", s.volumes.length ? `on ${count(s.volumes.length, "volume")}` : "no volume yet"],
-        ["Power fencing", powered.length ? `${powered.length} of ${count(s.nodes.length, "node")}` : "no fence device"],
+        ["Power fencing", powered.length ? `${powered.length} of ${count(s.nodes.length, "node")}` : "no working fence device"],
         ["Leases", watched.length ? `${count(watched.length, "volume")}, ${dogs ? "with a watchdog" : "without a watchdog"}` : "none on this node"],
         ["VMs without a backup or replica", unprotected(s.unprotected || [])],
       ])));

@@ -5,7 +5,7 @@ import { backupDefinitions, jobList } from "/backup-jobs.js";
 import { connections } from "/connections.js";
 import { h } from "/dom.js";
 import { drillPanel } from "/drill.js";
-import { fenceDevices } from "/fencing.js";
+import { fenceDevices, isFenced } from "/fencing.js";
 import { count, list } from "/format.js";
 import { vmNetworks } from "/networks.js";
 import { nodeList } from "/nodes.js";
@@ -33,9 +33,11 @@ function backupsLack({ targets, jobs }) {
   return (!targets.length && "the cluster has no backup target") || (sheet && `nobody has stored the recovery sheet of ${sheet.name}`) || (!jobs.length && "the cluster has no backup job");
 }
 
+const notificationsLack = ({ receivers }) => receivers.every((r) => r.trouble) && `nobody is notified of failures${receivers.length ? `: ${receivers[0].trouble}` : ""}`;
+
 function fencingLacks(s) {
-  const without = s.nodes.filter((n) => !s.fence_devices.some((d) => d.nodes.some((p) => p.node === n.name))).map((n) => n.name);
-  return without.length > 0 && `no fence device for ${list(without)}`;
+  const without = s.nodes.filter((n) => !isFenced(s, n)).map((n) => n.name);
+  return without.length > 0 && `no working fence device for ${list(without)}`;
 }
 
 // lacks(status) says what is missing, or is false.
@@ -53,7 +55,7 @@ const STEPS = [
   { id: "backups", label: "Backups", lacks: () => from(backupDefinitions(), backupsLack),
     panel: (s) => [connections(s, "share"), loaded(backupDefinitions(), (reply) => [targetList(reply), pendingSheets(reply.targets), jobList(reply)])],
     words: "Add a share that is not on the VMs' array, or use an S3 bucket. Add a target there, store its recovery sheet, and add a job." },
-  { id: "notifications", label: "Notifications", lacks: () => from(recipients(), ({ receivers }) => !receivers.length && "nobody is notified of failures"), panel: notifications,
+  { id: "notifications", label: "Notifications", lacks: () => from(recipients(), notificationsLack), panel: notifications,
     words: "Add a recipient for failures and the daily backup report, and send a test." },
   { id: "drill", label: "Drill", lacks: ({ drill }) => drill && !drill.passed_ms && "no drill has passed", panel: drillPanel,
     words: "The drill proves fencing, failover and migration on your hardware. Its disruptive steps run only while no VM does, so run them before production." },

@@ -15,7 +15,7 @@ const TONES = { running: "busy", done: "good", failed: "bad" };
 const RUNNING_SHOWN = 3;
 // For the commands whose own words do not say it.
 const WORDS = { "backup-job-run": "Back up", "vm-backup": "Back up", "backup-target-verify": "Verify backups", "backup-target-prune": "Prune backups", "backup-target-copy": "Copy backups",
-  "backup-job-test": "Test restore", "backup-configuration": "Back up the configuration", "vm-stop-timed": "Stop", "vm-set": "Change", "node-pause": "Pause or drain node", group: "Run",
+  "backup-job-test": "Test restore", "backup-configuration": "Back up the configuration for job", "vm-stop-timed": "Stop", "vm-set": "Change", "node-pause": "Pause or drain node", group: "Run",
   "vm-move-disk": "Move a disk of", drill: "Drill" };
 
 // "vm-checkpoint-create" becomes "Create checkpoint".

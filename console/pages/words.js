@@ -31,7 +31,7 @@ export function consoleWords(text, specs = []) {
   let result = "", at = 0;
 
   for (const found of (text || "").matchAll(COMMAND)) {
-    const command = found[2] || found[4], verb = found[1] || found[3] || "", setting = command.match(/^vm set \S+ (--\S+ \S+)$/);
+    const command = found[2] || found[4], verb = found[1] || found[3] || "", setting = command.match(/^(?:vm set \S+ )?(--\S+ \S+)$/);
     const known = COMMANDS.find(([words]) => words === command), place = known ? `“${known[1]}”` : setting && `the setting ${options(setting[1])}`;
     result += options(text.slice(at, found.index)) + (place ? verb.replace(/^run/, "choose").replace(/^Run/, "Choose") + place : found[0]);
     at = found.index + found[0].length;

@@ -53,6 +53,7 @@ def console_start(world, node):
     for each in world.nodes:
         each.run("touch", "/run/holdfast/slow-copies")
         each.run("mkdir", "-p", "/sys/class/net/vmbr0/bridge")
+        each.run("ip", "link", "add", "vmbr0", "up", "type", "bridge")
         for server in ("serial", "console_display"):
             each.run("sh", "-c", f"setsid python3 /shared/console/{server}.py > /dev/null 2>&1 < /dev/null &")
     serve(node)

@@ -8,6 +8,8 @@ import hashlib
 import re
 import ssl
 import tempfile
+import threading
+from http.server import BaseHTTPRequestHandler, HTTPServer
 from pathlib import Path
 
 from example import bootable_cd
@@ -15,7 +17,8 @@ from example import bootable_cd
 FINGERPRINT = r"(?:[0-9A-F]{2}:){31}[0-9A-F]{2}"
 LETTER, LETTER_TEXT = "letter.txt", b"Dear customer,\n" * 1000
 NEW_NAMES = {"shop", "n2", "n3", "office", "web"}
-VLAN, RECIPIENT = "20", "http://10.77.0.1:9/holdfast"
+VLAN, WEBHOOK = "20", ("10.77.0.1", 8099)
+RECIPIENT = "http://{}:{}/holdfast".format(*WEBHOOK)
 LONG_S = 600
 
 
@@ -233,10 +236,25 @@ def backups(me, site):
     step_done(me, "backups")
     me.click("Run now")
     me.page.says("done for 2 VMs", LONG_S)
-    me.click("Next: Notifications", "Add recipient…")
+
+
+class Webhook(BaseHTTPRequestHandler):
+    def do_POST(self):
+        self.rfile.read(int(self.headers["Content-Length"]))
+        self.send_response(204)
+        self.end_headers()
+
+
+def notifications(me, _site):
+    """The webhook serves until the story ends."""
+    threading.Thread(target=HTTPServer(WEBHOOK, Webhook).serve_forever, daemon=True).start()
+    guide(me, "Notifications")
+    me.click("Add recipient…")
     me.choose("Send by", "Webhook")
     me.enter("URL", RECIPIENT)
     me.submit("Add recipient")
+    me.click("Test")
+    me.page.says("test notification sent")
     step_done(me, "notifications")
 
 
@@ -302,4 +320,4 @@ def typed_check(me, site):
 
 
 STEPS = [cluster, storage, network, new_vm, vm_import, backups, file_restore, vm_restore, drain,
-         drill]
+         notifications, drill]

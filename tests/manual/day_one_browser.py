@@ -61,6 +61,7 @@ def install(servers, packages):
     commands = [c for page, section in INSTALLATION for c in pages.commands(page, pages.read(page))
                 if c.section == section
                 and (page != day_one.PAGE or not c.text.startswith("apt install"))]
+    assert all("apt" in c.text for c in commands), commands
     output = day_one.install(servers, commands, packages, suite, INSTALLER)
     assert "https://n1:7403/" in output, "the installation prints no URL"
     kept("fingerprint").write_text(re.search(browser_day.FINGERPRINT, output)[0], "ascii")
