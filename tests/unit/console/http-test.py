@@ -193,6 +193,22 @@ def closed_stream(alice):
             check("a closed stream is ended", not isinstance(error, TimeoutError), error)
 
 
+def cpu_s(pid):
+    with open(f"/proc/{pid}/stat") as stat:
+        return sum(map(int, stat.read().split()[13:15])) / os.sysconf("SC_CLK_TCK")
+
+
+def closed_wait(alice, pid):
+    """A client that closes its side while clusterd holds the answer does not keep the console busy."""
+    s = tls.wrap_socket(socket.create_connection(("127.0.0.1", PORT), timeout=60))
+    before_s = cpu_s(pid)
+    s.sendall(f"GET /api/v1/events?since=999&wait_ms=3000 HTTP/1.1\r\nHost: x\r\nCookie: {alice.headers['Cookie']}\r\n\r\n".encode())
+    with s, s.makefile("rb") as lines:
+        socket.socket.shutdown(s, socket.SHUT_WR)
+        check("a half-closed connection gets its answer", b" 200 " in lines.readline())
+    check("the console sleeps while it waits", cpu_s(pid) - before_s < 0.3, cpu_s(pid) - before_s)
+
+
 def viewer():
     v = Browser("127.0.0.6")
     status, reply, _ = v.login("victor", "rotciv")
@@ -276,6 +292,7 @@ def main():
             nonsense(alice)
             huge(alice)
             closed_stream(alice)
+            closed_wait(alice, programs[1].pid)
             viewer()
             changes = [a for a in asked() if a["do"] != "why" and not a.get("plan")]
             check("clusterd was asked for no change", not changes, changes)
