@@ -38,6 +38,7 @@ async function connect(place, vm) {
   });
   rfb.addEventListener("disconnect", () => {
     if (open && open.rfb !== rfb) return;
+    open = null;
     said.textContent = "The display is closed: the VM stopped or moved, or the session expired.";
     if (document.fullscreenElement) document.exitFullscreen();
     view.hidden = keys.hidden = true;

@@ -61,7 +61,8 @@ export function view(page) {
   const { status: s, name, live } = page, row = s.vms.find((x) => x.name === name);
   if (!row) return [h("h1", { tabindex: -1 }, `VM ${name} does not exist`), h("p", null, h("a", { href: "#/vms" }, "All VMs"))];
   const { tolerance, migration: moving, ...steady } = row; // new figures must not cause a request, which would keep the session alive
-  const version = JSON.stringify([steady, moving?.phase, eventsOf(live.events, "vm", name)[0]?.id, s.jobs.filter((job) => job.name === name).map((job) => job.id)]);
+  const tasks = s.jobs.filter((job) => job.name === name).map((job) => (moving ? job.id : job)); // only the record has a merge's figures
+  const version = JSON.stringify([steady, moving?.phase, eventsOf(live.events, "vm", name)[0]?.id, tasks]);
   const { reply, error, previous } = query("vm-show", { name }, version);
   // A failed refresh must not close the VM's console.
   return [error && h("div", { "data-key": "error" }, errorText(error)),
