@@ -150,6 +150,8 @@ def storage(me, site):
     me.page.until("all nodes have the volume", lambda: [
         (v["state"], len(v["attached"])) for v in site.servers.status()["volumes"]]
         == [("active", 3)], LONG_S)
+    me.page.until("the leases have a watchdog", lambda: [
+        lease["watchdog"] for lease in site.servers.status()["leases"]] == [True], LONG_S)
 
 
 def network(me, site):

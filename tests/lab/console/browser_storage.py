@@ -65,8 +65,8 @@ def windows(p):
 
 
 def from_cloud_image(p):
-    wizard(p, "cloud", "cloud", {"file": "vol1/jammy.raw"}, {**SMALL, "size": "16M"},
-           {"ssh_keys": "ssh-ed25519 AAAA alice"})
+    wizard(p, "cloud", "cloud", {"file": "vol1/jammy.raw"},
+           {**SMALL, "volume": "vol1", "size": "16M"}, {"ssh_keys": "ssh-ed25519 AAAA alice"})
     done(p, "the disk has grown", lambda: files(p)["cloud.img"] == 16 << 20)
 
 

@@ -82,6 +82,7 @@ has clusterd.service OOMScoreAdjust=-900 "the daemons are killed for memory befo
 has clusterstorage-.mount.d/clusterstorage.conf DefaultDependencies=no "a shutdown would unmount volumes before VMs have left"
 has corosync.service.d/holdfast.conf OOMScoreAdjust=-900 "corosync is killed for memory before a VM"
 has wdmd.service.d/wdmd.conf 'ExecStart=/usr/sbin/wdmd -S 1 $wdmd_opts' "wdmd does not run /etc/wdmd.d/holdfast"
+has wdmd.service.d/wdmd.conf 'ExecStartPre=-udevadm settle --timeout=60' "wdmd may start before the watchdog's driver"
 grep -q '^LimitNOFILE=[0-9]\{5\}' "$units/clusterd.service" || say "clusterd.service: fewer than 10000 descriptors"
 grep -q '^TimeoutStopSec=[1-9]' "$units/clusterd.service" || say "clusterd.service: a stop without a bound"
 grep -q '^TimeoutStopSec=[1-9]' "$units/clusterd-drain.service" || say "clusterd-drain.service: a stop without a bound"
