@@ -7,7 +7,7 @@ import { formDialog, infoDialog } from "/form.js";
 import { clock, list } from "/format.js";
 import { requestButton } from "/plan.js";
 import { loaded, query, refresh, silentNodes } from "/query.js";
-import { action, adminActions, badge, button, heading, link, section, table, tabs } from "/widgets.js";
+import { action, adminActions, badge, button, copyable, heading, link, section, table, tabs } from "/widgets.js";
 
 export const title = () => "Access";
 
@@ -57,7 +57,7 @@ const tokenDialog = (existing) => formDialog({ title: "Create API token", does: 
   fields: [nameField("token", namesOf(existing)), ROLE_FIELDS, { key: "days", label: "Lifetime", type: "choice", choices: LIFETIMES, value: "365" }],
   async submit({ days, ...values }) {
     const { token } = await ask("token-create", { ...values, days: Number(days) || undefined });
-    infoDialog(`API token ${values.name}`, h("p", null, "Copy the token now. It is shown only once."), h("code", { class: "copy" }, token));
+    infoDialog(`API token ${values.name}`, h("p", null, "Copy the token now. It is shown only once."), copyable(token));
     refresh();
   } });
 

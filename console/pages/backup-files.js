@@ -4,7 +4,7 @@ import { address as pageAddress } from "/address.js";
 import { ask } from "/api.js";
 import { h } from "/dom.js";
 import { formDialog } from "/form.js";
-import { bytes, count } from "/format.js";
+import { bytes, clock, count } from "/format.js";
 import { when } from "/protection.js";
 import { errorText, loaded, query, refresh } from "/query.js";
 import { button, heading, table } from "/widgets.js";
@@ -55,7 +55,7 @@ function pager(backup, { entries, total, more }, after) {
 function listing(reply, after) {
   const { name, target, uuid, point, path } = reply, backup = { name, target, uuid, point, path };
   const details = path === "/" ? [["Type", (e) => e.filesystem], ["Label", (e) => e.label]]
-    : [["Modified", (e) => (e.modified_ms === undefined ? "–" : new Date(e.modified_ms).toLocaleString())]];
+    : [["Modified", (e) => (e.modified_ms === undefined ? "–" : clock(e.modified_ms))]];
 
   return [h("p", { class: "quiet" }, `Backup ${point} of ${when(reply.time_ms)} on ${target}. Select a file to download it.`,
     !reply.verified && " This target has checksums only for whole disks, which a verification checks."),

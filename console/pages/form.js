@@ -127,6 +127,7 @@ export function openDialog(title, ...content) {
 
 export function infoDialog(title, ...content) {
   const dialog = openDialog(title, content, h("div", { class: "actions" }, button("Close", () => dialog.close())));
+  dialog.scrollTop = 0; // the focus may be at the end
   return dialog;
 }
 

@@ -5,7 +5,7 @@ import { h } from "/dom.js";
 import { formDialog, infoDialog } from "/form.js";
 import { mib, span } from "/format.js";
 import { linksButton } from "/links.js";
-import { action, adminActions, heading, link, meter, reasonText, state, table } from "/widgets.js";
+import { action, adminActions, copyable, heading, link, meter, reasonText, state, table } from "/widgets.js";
 
 export const title = () => "Nodes";
 
@@ -18,7 +18,7 @@ export const nodeTable = (s) => table("Nodes", [
 
 const joinSteps = (name, { join_information, expires_s }) => infoDialog(`Add node ${name}`, h("ol", { class: "instructions" },
   h("li", null, `Install the packages holdfast and holdfast-console on ${name}. The node gets the cluster's iSCSI targets, shares and switches when it joins.`),
-  h("li", null, `Within ${span(expires_s * 1000)}, open https://${name}:7403/, choose Join cluster, and paste this join information:`, h("code", { class: "copy" }, join_information),
+  h("li", null, `Within ${span(expires_s * 1000)}, open https://${name}:7403/, choose Join cluster, and paste this join information:`, copyable(join_information),
     "In a shell, give the same text to clusterctl cluster join --token."),
   h("li", null, "Give the node access to the LUNs on the array. When the node is listed as up, run Cluster > Validation.")));
 

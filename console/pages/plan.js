@@ -49,11 +49,14 @@ export const complete = async (verb, members) => finished(await ask(verb, member
 
 const about = (title, text) => (text.toLowerCase().startsWith(title.toLowerCase()) ? text : `${title}: ${text}`);
 
+// The result of a request that reports none, by the last word of its verb.
+const OUTCOMES = { add: "added", set: "saved", remove: "removed", delete: "deleted", create: "created", resume: "resumed" };
+
 // Throws if the cluster refuses the request, or if its task fails at once. Any later result follows as a notice.
 export async function submit(title, verb, members) {
   const reply = await ask(verb, members);
   await accepted(verb, reply).finally(refresh);
-  finished(reply).then((text) => notice(about(title, text || "done")), (e) => notice(about(title, e.message), "bad")).then(refresh);
+  finished(reply).then((text) => notice(about(title, text || OUTCOMES[verb.split("-").pop()] || "done")), (e) => notice(about(title, e.message), "bad")).then(refresh);
   return reply;
 }
 

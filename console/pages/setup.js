@@ -44,7 +44,7 @@ function fencingLacks(s) {
 const STEPS = [
   { id: "nodes", label: "Nodes", lacks: nodesLack, panel: (s) => [nodeList(s), section("Validation", "validation", validation())],
     words: "Add the other servers. Then give each node a second cluster link, on a NIC and a switch that carry no storage traffic." },
-  { id: "storage", label: "Storage", lacks: (s) => !s.volumes.length && "the cluster has no volume", panel: (s) => [connections(s, "initiators", "iscsi"), luns(s), volumes(s)],
+  { id: "storage", label: "Storage", lacks: (s) => !s.volumes.some((v) => v.state !== "adding") && "the cluster has no volume", panel: (s) => [connections(s, "initiators", "iscsi"), luns(s), volumes(s)],
     words: "Give the initiators access to a LUN on the array. Add the iSCSI target, or rescan for Fibre Channel. Test fencing on the empty LUN, then add a volume on it." },
   { id: "network", label: "Network", lacks: (s) => !Object.keys(s.bridges || {}).length && "the cluster has no network for VMs", panel: vmNetworks,
     words: "Create a switch on an unused NIC of each node, and a network for each VLAN." },

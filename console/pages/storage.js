@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 // Volumes, and the LUNs and paths that each node sees.
-import { ask } from "/api.js";
 import { namesOf, numberedName } from "/choices.js";
 import { connections, rescanButton } from "/connections.js";
 import { sizeField } from "/disk-files.js";
@@ -9,7 +8,7 @@ import { formDialog, infoDialog } from "/form.js";
 import { bytes } from "/format.js";
 import { effects, requestButton } from "/plan.js";
 import { loaded, lookup, query, refresh, silentNodes } from "/query.js";
-import { findings } from "/validation.js";
+import { fencingResult } from "/validation.js";
 import { action, adminActions, badge, button, heading, link, meter, reasonText, section, state, table, tabs } from "/widgets.js";
 
 export const title = () => "Storage";
@@ -46,8 +45,7 @@ const shareButton = (s) => requestButton("Add volume on a share", { title: "Add 
 const fenceTestButton = ({ id, found }) => action("Test fencing…", () => formDialog({ title: "Test fencing on this LUN?", does: "Run the test",
   content: effects(`Registers keys on LUN ${id}, and checks that the array refuses the writes of an evicted node.`, "Writes to the LUN, and takes up to a few minutes."),
   async submit() {
-    const report = await ask("validate", { scratch: id });
-    infoDialog("Result of the fencing test", findings(report, false)).classList.add("wide");
+    infoDialog("Result of the fencing test", await fencingResult(id)).classList.add("wide");
   } }), { name: `Test fencing… on ${id}`, blocked: found && "the test writes to the LUN, which contains data" });
 
 const paths = (lun) => Object.entries(lun.nodes).map(([node, seen]) => h("details", null,

@@ -78,11 +78,15 @@ export function notice(text, kind = "good") {
   const place = document.getElementById("notices");
   const el = h("div", { class: `notice ${kind}`, id: `notice-${++notices}` }, h("p", null, consoleWords(text)),
     button("Dismiss", () => el.remove(), { "aria-label": `Dismiss: ${text}` }));
+  for (const earlier of [...place.children]) if (earlier.textContent === el.textContent) earlier.remove();
   place.append(el);
   while (place.childElementCount > 4) place.firstElementChild.remove();
   if (kind !== "bad") setTimeout(() => el.remove(), 12000);
 }
 
+// Text that the user must take elsewhere.
+export const copyable = (text) => h("div", { class: "copyable" }, h("code", { class: "copy" }, text), button("Copy", ({ target }) =>
+  navigator.clipboard.writeText(text).then(() => "Copied", () => "Select the text to copy it").then((result) => { target.textContent = result; }), { "aria-live": "polite" }));
 export const badge = (kind, text) => h("span", { class: `state ${kind}` }, text);
 export const heading = (text, ...controls) => h("div", { class: "title" }, h("h1", { tabindex: -1 }, text), h("div", { class: "actions" }, controls));
 export const wizardSteps = (steps, step) => h("ol", { class: "steps wizard" }, steps.map(([name], i) => h("li", { class: i < step ? "done" : i === step ? "now" : null, "aria-current": i === step ? "step" : null }, name)));

@@ -79,7 +79,8 @@ def step_done(me, name):
 
 
 def state_wait(me, state):
-    me.page.until(f"the state is {state}", lambda: me.page.texts(".title .state") == [state], LONG_S)
+    me.page.until(f"the state is {state}", lambda: me.page.texts(".title .state") == [state],
+                  LONG_S)
 
 
 def node_join(me, site, node):
@@ -141,8 +142,7 @@ def storage(me, site):
     me.click("Test fencing…", "Run the test", seconds=LONG_S)
     me.page.says("Result of the fencing test", LONG_S)
     me.page.shot("fencing-test", whole=True)
-    assert not [text for text in me.page.texts("dialog tbody tr") if "fenc" in text.lower()
-                and "failed" in text]
+    me.page.says("The array passed")
     me.submit("Close")
     me.click("Add volume…")
     me.submit("Add volume", LONG_S)

@@ -19,24 +19,26 @@ axe.run(document, { resultTypes: ["violations"] }).then((result) => done(result.
 # The labels of the visible or folded text fields that offer no list.
 TEXT_FIELDS = """const top = [...document.querySelectorAll("dialog")].pop() || document.body;
 return [...top.querySelectorAll(".field input")]
-  .filter((e) => e.type === "text" && !e.list && !e.inputMode).map((e) => e.labels[0].textContent);"""
+  .filter((e) => e.type === "text" && !e.list && !e.inputMode)
+  .map((e) => e.labels[0].textContent);"""
 OBJECT = re.compile(r"\b(VMs?|nodes?|volumes?|targets?|networks?|switch|bridge|LUNs?|ACL|pools?|"
-                    r"peer|job|tags?|group|path|disk|image|ISO|agent|template|uplinks?|resources?)\b",
-                    re.I)
+                    r"peer|job|tags?|group|path|disk|image|ISO|agent|template|uplinks?|"
+                    r"resources?)\b", re.I)
 # New names, addresses, and a fence agent's own parameters.
 TYPED = re.compile(r"^(New |Name |Address |Plug of |Directory on every node|Asset tag)|^[a-z_]+$")
-# The buttons that open a dialog. The rows of a table have the same buttons, so the first stands for all.
+# The buttons that open a dialog. In a table, the first row stands for all.
 OPENERS = """const seen = new Set();
 return [...document.querySelectorAll("main button")].filter((b) => {
   const key = `${b.closest("section")?.dataset.key} ${b.textContent}`;
-  return b.textContent.endsWith("…") && b.textContent !== "Upload…" && !b.hasAttribute("aria-disabled")
-    && !seen.has(key) && seen.add(key);
+  return b.textContent.endsWith("…") && b.textContent !== "Upload…"
+    && !b.hasAttribute("aria-disabled") && !seen.has(key) && seen.add(key);
 });"""
 WAITING = re.compile("Loading…|Connecting to|Calculating the plan|Next runs: …|Reading the backup")
 OPTION = re.compile(r"[ (]--[a-z]")
 
 PAGES = ["", "vms", "new-vm", "import", "nodes", "node/n1", "node/n1/usage", "storage",
-         "storage/connections", *(f"networks/{tab}" for tab in ("", "nics", "acls", "hosts", "pci")),
+         "storage/connections",
+         *(f"networks/{tab}" for tab in ("", "nics", "acls", "hosts", "pci")),
          *(f"backups/{tab}" for tab in ("", "targets", "checks", "report", "exports")), "replicas",
          "resources", "tasks", "events", "events/audit", "drill", "account",
          *(f"cluster/{tab}" for tab in ("", "witness", "fencing", "notifications", "validation",
@@ -44,7 +46,8 @@ PAGES = ["", "vms", "new-vm", "import", "nodes", "node/n1", "node/n1/usage", "st
          *(f"access/{tab}" for tab in ("", "roles", "factors", "directory", "tokens")),
          *(f"setup/{step}" for step in ("nodes", "storage", "network", "witness", "fencing",
                                         "backups", "notifications", "drill"))]
-VM_TABS = "", "console", "devices", "settings", "checkpoints", "backups", "replica", "usage", "history"
+VM_TABS = ("", "console", "devices", "settings", "checkpoints", "backups", "replica", "usage",
+           "history")
 OBJECT_PAGES = [*(f"vm/erp/{tab}" for tab in VM_TABS),
                 *(f"vm/dc1/{tab}" for tab in ("", "console", "devices", "backups")),
                 *(f"volume/vol1/{tab}" for tab in ("", "files", "files/iso", "locks")),
@@ -237,7 +240,8 @@ def keyboard_only(p):
     keys("by-keyboard", Keys.TAB)
     keys("<b>Vor dem</b>\nUpdate", Keys.SHIFT, Keys.TAB)
     keys(Keys.ENTER)
-    p.until("the description is listed", lambda: "<b>Vor dem</b>\nUpdate" in p.texts(".checkpoint p"))
+    p.until("the description is listed",
+            lambda: "<b>Vor dem</b>\nUpdate" in p.texts(".checkpoint p"))
 
 
 def running_clone(p):

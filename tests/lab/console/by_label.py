@@ -78,6 +78,7 @@ class Person:
         dialog = self.page.until("a dialog is open", lambda: self.page.d.execute_script(
             "return [...document.querySelectorAll('dialog')].pop()?.id"))
         self.click(text, seconds=seconds)
-        self.page.until("the dialog has closed or refused", lambda: not self.page.texts(f"#{dialog}")
+        self.page.until("the dialog has closed or refused",
+                        lambda: not self.page.texts(f"#{dialog}")
                         or self.page.texts(f"#{dialog} form .error"), seconds)
         assert not (errors := self.page.texts(f"#{dialog} form .error")), errors
