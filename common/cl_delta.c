@@ -91,8 +91,12 @@ static enum difference compare(json_t *old, json_t *new, bool replica)
 	for (size_t i = 0; i < json_array_size(new); i++)
 		found = worse(found,
 			      compare(json_array_get(old, i), json_array_get(new, i), replica));
-	json_object_foreach(new, key, value) found =
-		worse(found, member_compare(key, json_object_get(old, key), value, replica));
+	json_object_foreach(new, key, value)
+	{
+		json_t *before = json_object_get(old, key);
+
+		found = worse(found, member_compare(key, before, value, replica));
+	}
 	return found;
 }
 
@@ -272,8 +276,11 @@ json_t *cl_delta_next(struct cl_delta *delta, json_t *status, bool exact, uint64
 	round.now_ms = now_ms;
 	json_object_foreach(status, key, value)
 		json_object_set_new(sent, key, member_next(&round, key, value));
-	json_object_foreach(delta->sent, key, value) if (!json_object_get(status, key))
-		json_array_append_new(unset, json_string(key));
+	json_object_foreach(delta->sent, key, value)
+	{
+		if (!json_object_get(status, key))
+			json_array_append_new(unset, json_string(key));
+	}
 	json_decref(delta->sent);
 	delta->sent = sent;
 	if (round.figures_due)
@@ -326,9 +333,12 @@ json_t *cl_delta_apply(json_t *status, const json_t *changes)
 	for (size_t i = 0; i < json_array_size(unset); i++)
 		if (json_object_del(next, json_string_value(json_array_get(unset, i))) < 0)
 			return NULL;
-	json_object_foreach(splice, key,
-			    value) if (json_object_set_new(next, key,
-							   list_apply(json_object_get(next, key),
-								      value)) < 0) return NULL;
+	json_object_foreach(splice, key, value)
+	{
+		json_t *list = list_apply(json_object_get(next, key), value);
+
+		if (json_object_set_new(next, key, list) < 0)
+			return NULL;
+	}
 	return json_incref(next);
 }

@@ -198,8 +198,13 @@ void listener_settle(json_int_t results)
 	if (results > ctl_number(journal, "results")) {
 		json_object_set_new(journal, "results", json_integer(results));
 		json_object_foreach(json_object_get(journal, "guests"), guest, records)
-			json_object_foreach(records, generation, record) json_object_set_new(
-				record, "settled_seq", json_integer(ctl_number(record, "seq")));
+		{
+			json_object_foreach(records, generation, record)
+			{
+				json_object_set_new(record, "settled_seq",
+						    json_integer(ctl_number(record, "seq")));
+			}
+		}
 	}
 	journal_unlock();
 }

@@ -60,9 +60,15 @@ static json_int_t counted_seq(const struct drill *d, const char *guest)
 
 	if (json_object_get(d->judged, guest))
 		return ctl_number(d->judged, guest);
-	json_object_foreach(d->journals, node, unused) json_object_foreach(
-		json_object_get(drill_journal(d, node, "guests"), guest), generation, record) seq =
-		MAX(seq, ctl_number(record, "settled_seq"));
+	json_object_foreach(d->journals, node, unused)
+	{
+		json_t *records = json_object_get(drill_journal(d, node, "guests"), guest);
+
+		json_object_foreach(records, generation, record)
+		{
+			seq = MAX(seq, ctl_number(record, "settled_seq"));
+		}
+	}
 	return seq;
 }
 
