@@ -249,8 +249,7 @@ def volume_forms(p):
     p.go("volume/vol2")
     p.press("Grow…")
     p.until("the dialog shows the result of the check", lambda: any(
-        t["command"] == "volume-grow" and t["text"] in p.texts("dialog p")
-        for t in p.api("task-list")["tasks"]))
+        "already fills its LUN" in text for text in p.texts("dialog [data-key=plan] p")))
     p.shots("grow-volume")
     p.press("Cancel", "dialog")
     idle(p)
