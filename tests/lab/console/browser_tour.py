@@ -130,7 +130,7 @@ def checks_can_fail(p):
     settled(p)
     p.d.execute_script("""import("/form.js").then(({ formDialog }) => {
       formDialog({ title: "Planted", fields: [{ key: "x", label: "Node" }] })
-        .querySelector("label").style.color = "#eee"; });""")
+        .style.color = "#eee"; });""")
     p.until("the dialog is open", lambda: p.texts("dialog"))
     assert bare_names(p) == ["Node"]
     assert not AXE.exists() or any("color-contrast" in text for text in violations(p))
