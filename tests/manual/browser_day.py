@@ -274,16 +274,32 @@ def file_restore(me, _site):
     me.page.shot("backup-files")
 
 
+def copy_check(site, name):
+    disk = site.servers.vm(name)["disks"][0]
+    seen = site.servers.shell("n1", f"qemu-img convert /clusterstorage/vol1/{disk['path']} /tmp/raw"
+                                    " && md5sum /tmp/raw")
+    assert hashlib.md5(site.source.content()).hexdigest() in seen, seen
+
+
 def vm_restore(me, site):
     me.open("crm")
     me.tab("Backups")
     me.click("Restore…", seconds=LONG_S)
     me.submit("Restore", LONG_S)
     me.page.says("VM crm-restored is restored", LONG_S)
-    disk = site.servers.vm("crm-restored")["disks"][0]
-    seen = site.servers.shell("n1", f"qemu-img convert /clusterstorage/vol1/{disk['path']} /tmp/raw"
-                                    " && md5sum /tmp/raw")
-    assert hashlib.md5(site.source.content()).hexdigest() in seen, seen
+    copy_check(site, "crm-restored")
+
+
+def running_clone(me, site):
+    generation = site.servers.vm()["generation"]
+    me.open("crm")
+    me.click("More", "Clone…")
+    me.submit("Clone", LONG_S)
+    me.page.until("the clone is complete, and its checkpoint is merged", lambda: (
+        not site.servers.status()["jobs"] and site.servers.vm("crm-clone")["state"] == "stopped"
+        and not (vm := site.servers.vm())["checkpoints"] and not vm["merge"]), LONG_S)
+    copy_check(site, "crm-clone")
+    assert (vm := site.servers.vm())["state"] == "running" and vm["generation"] == generation, vm
 
 
 def drain(me, site):
@@ -321,5 +337,5 @@ def typed_check(me, site):
     print(f"{me.clicks} clicks, {len(me.typed)} values typed")
 
 
-STEPS = [cluster, storage, network, new_vm, vm_import, backups, file_restore, vm_restore, drain,
-         notifications, drill]
+STEPS = [cluster, storage, network, new_vm, vm_import, backups, file_restore, vm_restore,
+         running_clone, drain, notifications, drill]
