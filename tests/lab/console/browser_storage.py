@@ -38,7 +38,7 @@ def from_iso(p):
     upload(p, "debian.iso")
     p.press("vol1/")
     wizard(p, "installer", "iso", {"file": "vol1/iso/debian.iso"},
-           {**SMALL, "size": "8M", "thin": True})
+           {**SMALL, "volume": "vol1", "size": "8M", "thin": True})
     p.until("the disk is thin", lambda: vm(p, "installer")["disks"][0]["thin"])
     p.press("Start")
     in_state(p, "running")
@@ -185,7 +185,8 @@ def vm_forms(p):
     fill(p, "Rename…", "Rename", to="renamed")
     p.until("the page follows the VM", lambda: p.texts("h1") == ["VM renamed"])
     ovf = next(name for name in files(p, "export") if name.endswith(".ovf"))
-    wizard(p, "imported", "import", {"file": f"vol1/export/{ovf}"}, {"bridge": ""})
+    wizard(p, "imported", "import", {"file": f"vol1/export/{ovf}"},
+           {"volume": "vol1", "bridge": ""})
     p.until("the memory is the source's", lambda: vm(p, "imported")["memory_mib"] == 128)
     p.until("all tasks but the cancelled merge and the skipped drill are done", lambda: [
         (t["command"], t["name"]) for t in p.api("task-list")["tasks"]
