@@ -80,7 +80,8 @@ def play(c):
     browse_again(c, "n1", spki, "--image", image, *PARTS)
     for name, disk in (("installer", 1), ("cloud", 0), ("imported", 0), ("renamed", 0)):
         path = "{volume}/{path}".format(**c.must("n2", "vm", "show", name)["vm"]["disks"][disk])
-        seen = c.shell("n2", f"head -c {IMAGE_BYTES} /clusterstorage/{path} | sha256sum")
+        seen = c.shell("n2", f"qemu-img convert /clusterstorage/{path} /shared/raw && "
+                             f"head -c {IMAGE_BYTES} /shared/raw | sha256sum")
         assert seen.split()[0] == hashlib.sha256(data).hexdigest(), path
     c.shell("n2", "grep -q 'ssh-ed25519 AAAA alice' /clusterstorage/vol1/cloud-seed.img")
     print("ok: another node reads the uploaded bytes in the disks of four VMs, and the SSH key")
