@@ -2,7 +2,8 @@
 /*
  * Metadata of a hostile fence agent: what is taken over is whole, plain text.
  *
- * fuzz-sources: fencing/agent/metadata_xml.c fencing/agent/check.c fencing/device.c common/cl_name.c
+ * fuzz-sources: fencing/agent/metadata_xml.c fencing/agent/check.c fencing/device.c
+ * fuzz-sources: common/cl_name.c common/cl_text.c common/cl_types.c
  * fuzz-flags: -lxml2
  */
 #include "fencing/agent/metadata.h"

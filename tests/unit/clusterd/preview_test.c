@@ -76,7 +76,7 @@ static void kept_check(const char *schedule, struct cd_retention rules, time_t n
 	     at = cd_calendar_due(schedule, at - 1))
 		if (cd_retention_next(&rules, at, true) != CD_KEEP_NONE)
 			CU_ASSERT_EQUAL(time_of(kept, n++), at);
-	CU_ASSERT_EQUAL(json_integer_value(json_object_get(kept, "count")), n);
+	CU_ASSERT_EQUAL(json_integer_value(json_object_get(kept, "count")), (json_int_t)n);
 	CU_ASSERT_EQUAL(json_integer_value(json_object_get(kept, "oldest_age_s")),
 			now - time_of(kept, n - 1));
 }
