@@ -124,9 +124,12 @@ bool core_mount_options_valid(const char *text)
 
 	if (!consists_of(text, ALPHANUMERIC ",=._:-"))
 		return false;
-	while (core_word_next(&text, ",", option))
+	while (core_word_next(&text, ",", option)) {
+		if (strcmp(option, "?") == 0) /* too long to be checked */
+			return false;
 		for (size_t i = 0; i < CL_ARRAY_LEN(refused); i++)
 			if (after(option, refused[i]))
 				return false;
+	}
 	return true;
 }

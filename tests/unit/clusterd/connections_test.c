@@ -41,7 +41,7 @@ static void sources(void)
 					       { "smb://nas/b", "cifs", "//nas/b" } };
 	static const char *const bad[] = { "nas",    "nas:a",	    "/mnt/a",	 "//nas",
 					   "//nas/", "//u:p@nas/b", "//nas/a,b", "-o:/" };
-	char out[CORE_SOURCE_MAX];
+	char out[CORE_SOURCE_MAX], long_option[2 * CORE_WORD_MAX];
 
 	for (size_t i = 0; i < CL_ARRAY_LEN(good); i++) {
 		CU_ASSERT_STRING_EQUAL(core_share_parse(good[i][0], out) ?: "", good[i][1]);
@@ -52,6 +52,8 @@ static void sources(void)
 	CU_ASSERT_TRUE(core_mount_options_valid("vers=4.1,nconnect=4"));
 	CU_ASSERT_FALSE(core_mount_options_valid("ro,password=x"));
 	CU_ASSERT_FALSE(core_mount_options_valid("bind"));
+	snprintf(long_option, sizeof(long_option), "ro,password=%0*d", (int)CORE_WORD_MAX, 0);
+	CU_ASSERT_FALSE(core_mount_options_valid(long_option));
 }
 
 static int define(const char *kind, const char *name, json_t *settings)
