@@ -70,7 +70,7 @@ conffiles() {
 	done)
 	diff - <(echo "$found") << 'END' || fail "a conffile is new or has changed; a change makes an upgrade ask who has edited it"
 72d3ce7106b85a3e0056fa5983216a75 /etc/multipath/conf.d/holdfast.conf
-225810dfd45fca23321fad8553cc6607 /etc/needrestart/conf.d/holdfast.conf
+4c524a1a3049dbbd3d10549fe26b66e2 /etc/needrestart/conf.d/holdfast.conf
 ffac92ca18a46e8936d82ee309966e33 /etc/wdmd.d/holdfast
 0e898eb8df2635bb81e9bbc9ce127a54 /etc/pam.d/holdfast
 e9e0ff91b7de6980b658ffa8727f70bf /etc/sudoers.d/holdfast-pacemaker
