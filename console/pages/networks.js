@@ -90,13 +90,8 @@ function clusterName(s) {
     ["Node", (r) => link("node", r.node)]], names, "The cluster has no address of its own. With one, the console keeps its address when a node fails."));
 }
 
-// The nodes need some seconds to learn the state of a new network, and no event follows. So the list is read a few more times.
-const REREADS = 3, REREAD_MS = 5000;
-let newest = { at: 0 };
-
 function withNetworks(render) {
-  if (newest.id !== live.events[0]?.id) newest = { id: live.events[0]?.id, at: Date.now() };
-  const { reply, previous, error } = query("network-list", {}, `${newest.id} ${Math.min(REREADS, Math.floor((Date.now() - newest.at) / REREAD_MS))}`);
+  const { reply, previous, error } = query("network-list", {}, live.events[0]?.id);
   return loaded({ reply: reply || previous, error }, (shown) => [silentNodes(shown, "The networks"), render(shown)]);
 }
 
