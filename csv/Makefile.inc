@@ -28,7 +28,7 @@ libcsvd_a_SOURCES = \
 	%D%/vol.c %D%/vol.h %D%/vol_ops.c %D%/vol_ops.h %D%/rpc/buf.c %D%/rpc/buf.h %D%/rpc/rpc.c %D%/rpc/rpc.h \
 	%D%/control.c %D%/control.h %D%/attach.c %D%/attach.h %D%/role.c %D%/role.h %D%/rpc/server.c %D%/rpc/server.h \
 	%D%/lock_report.c %D%/lock_report.h %D%/space.c %D%/space.h %D%/grow.c %D%/grow.h %D%/multipath.c %D%/multipath.h %D%/trim.c %D%/trim.h %D%/lanes.c %D%/lanes.h %D%/redirect.c %D%/redirect.h %D%/file_work.c %D%/file_work.h %D%/fileops.c %D%/fileops.h \
-	%D%/client/client.c %D%/client/client.h %D%/client/inode.c %D%/client/inode.h \
+	%D%/client/client.c %D%/client/client.h %D%/client/slot.c %D%/client/slot.h %D%/client/inode.c %D%/client/inode.h \
 	%D%/client/front_fuse.c %D%/client/front_fuse.h %D%/client/mount_fuse.c %D%/client/workers_fuse.c %D%/client/front.h \
 	%D%/client/request_fuse.h %D%/client/locks_fuse.c %D%/client/xattr_fuse.c %D%/client/range_fuse.c \
 	%D%/client/halves.c %D%/client/halves.h \

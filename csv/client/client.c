@@ -13,9 +13,8 @@
 #include "common/cl_time.h"
 #include "common/cl_tls.h"
 #include "csv/client/cache.h"
-#include "csv/client/carry.h"
+#include "csv/client/slot.h"
 #include "csv/owner/owner.h"
-#include "csv/rpc/buf.h"
 #include "csv/rpc/rpc.h"
 
 #include <errno.h>
@@ -25,8 +24,6 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#define CONNECT_MS   5000
-#define HANDSHAKE_MS 20000
 #define RETRY_MS     200
 #define WAIT_MS	     200 /* from one look at the interrupt to the next */
 #define GRACE_NAP_US 20000
@@ -131,18 +128,7 @@ void csv_link_renew(struct csv_vol *v, const char *why)
 	link_fail(v, link, why);
 }
 
-/* ---- connections ---- */
-
-struct target {
-	uint32_t owner;
-	uint64_t term;
-	uint64_t link;
-	bool posix, leasing;
-	char address[CSVD_ADDRESS];
-	char name[CL_NAME_MAX];
-};
-
-static void target_get(struct csv_vol *v, struct target *t)
+static void target_get(struct csv_vol *v, struct csv_target *t)
 {
 	t->owner = v->state.owner;
 	t->term = v->state.term;
@@ -150,223 +136,6 @@ static void target_get(struct csv_vol *v, struct target *t)
 	t->posix = v->posix;
 	t->leasing = v->leasing;
 	memcpy(t->address, v->owner_address, sizeof(t->address));
-}
-
-/* Before the socket is closed or handed on. */
-static void dial_end(struct csv_vol *v, struct csv_slot *s)
-{
-	pthread_mutex_lock(&v->lock);
-	s->dialing = false;
-	pthread_mutex_unlock(&v->lock);
-}
-
-/*
- * A socket, or -errno. Until dial_end(), link_cut() can shut the socket down: the timeouts for a
- * dead owner are longer than a failover, and the next owner's grace period waits for this node.
- */
-static int dial(struct csv_vol *v, struct csv_slot *s, const struct target *t, const char *address)
-{
-	CL_CLEANUP_CLOSE int fd = cl_tcp_connect_begin(address, CSV_RPC_PORT);
-	int rc;
-
-	if (fd < 0)
-		return fd;
-	pthread_mutex_lock(&v->lock);
-	s->dial_fd = fd;
-	s->dialing = true;
-	rc = v->link == t->link ? 0 : -ECONNRESET;
-	pthread_mutex_unlock(&v->lock);
-	if (!rc)
-		rc = cl_tcp_connect_wait(fd, CONNECT_MS);
-	if (rc)
-		dial_end(v, s);
-	return rc ? rc : cl_steal_fd(&fd);
-}
-
-static int remote_connect(struct csv_vol *v, struct csv_slot *s, const struct target *t,
-			  uint32_t flags, struct cl_tls **ret_tls, uint32_t *ret_knows,
-			  const char **ret_why)
-{
-	struct csv_rpc_hdr h = {.kind = CSV_RPC_REQUEST, .op = CSV_OP_HELLO, .key = v->prkey,
-				.term = t->term};
-	CL_CLEANUP_FREE struct csv_rpc_msg *m = calloc(1, sizeof(*m));
-	struct cl_tls *tls = NULL;
-	struct csvd_member owner;
-	int fd, rc;
-
-	*ret_why = "the owner cannot be reached";
-	pthread_mutex_lock(&v->d->lock);
-	owner = v->d->members[t->owner - 1];
-	m->node = v->d->node;
-	pthread_mutex_unlock(&v->d->lock);
-	fd = owner.via[0] ? dial(v, s, t, owner.via) : -1;
-	if (fd == -ECONNREFUSED) { /* the owner learns of the network at the same moment */
-		usleep(500000);
-		fd = dial(v, s, t, owner.via);
-	}
-	if (fd < 0)
-		fd = dial(v, s, t, t->address);
-	if (fd < 0)
-		return fd;
-	csv_rpc_keepalive(fd);
-	rc = cl_tls_connect(v->d->creds, fd, HANDSHAKE_MS, &tls);
-	if (rc) {
-		dial_end(v, s);
-		close(fd);
-		*ret_why = cl_tls_refusal();
-		return rc;
-	}
-	if (!cl_tls_peer_is(tls, owner.name, owner.admission)) {
-		*ret_why = cl_tls_refusal();
-		rc = -EACCES;
-		goto fail;
-	}
-	snprintf(m->text, sizeof(m->text), "%s", v->name);
-	m->flags = flags | CSV_HELLO_XWRITE;
-	m->generation = v->d->instance;
-	cl_tls_timeout_set(tls, HANDSHAKE_MS);
-	rc = csv_rpc_send(tls, &h, m);
-	if (!rc)
-		rc = csv_rpc_recv(tls, &h, m);
-	if (!rc && (h.kind != CSV_RPC_REPLY || h.op != CSV_OP_HELLO))
-		rc = -EPROTO;
-	if (!rc && h.status) {
-		*ret_why = h.status == -EACCES ? "the owner refuses this node"
-					       : "the new owner has not mounted the volume yet";
-		rc = -EAGAIN;
-	}
-	if (rc)
-		goto fail;
-	dial_end(v, s);
-	cl_tls_timeout_set(tls, 0);
-	(void)cl_tls_bulk(tls);
-	*ret_knows = m->flags;
-	*ret_tls = tls;
-	return 0;
-fail:
-	dial_end(v, s);
-	cl_tls_free(tls);
-	return rc;
-}
-
-/* One message to the owner and its answer. */
-struct exchange {
-	enum csv_rpc_op op;
-	uint32_t flags; /* of the header */
-	const struct csv_rpc_msg *msg;
-	struct csv_rpc_msg *reply;
-	int32_t status; /* the owner's */
-};
-
-/* Returns -errno of the transport; the owner's answer is in x. */
-static int slot_call_remote(struct csv_vol *v, struct csv_slot *s, const struct target *t,
-			    struct csv_rpc_hdr *h, struct exchange *x)
-{
-	struct cl_tls *old = NULL, *tls;
-	uint64_t seq = h->seq;
-	enum csv_rpc_op op = h->op;
-	const char *why;
-	int rc;
-
-	if (!s->tls || s->link != t->link) {
-		pthread_mutex_lock(&v->lock);
-		old = s->tls;
-		s->tls = NULL;
-		pthread_mutex_unlock(&v->lock);
-		cl_tls_free(old);
-		rc = remote_connect(v, s, t, 0, &tls, &s->knows, &why);
-		if (rc)
-			return rc;
-		pthread_mutex_lock(&v->lock);
-		s->tls = tls;
-		s->link = t->link;
-		if (v->link != t->link)
-			cl_tls_shutdown(tls);
-		pthread_mutex_unlock(&v->lock);
-	}
-	/*
-	 * An owner of the previous release does not know XWRITE: it can tell writers apart by node
-	 * only.
-	 */
-	if (op == CSV_OP_XWRITE && !(s->knows & CSV_HELLO_XWRITE))
-		h->op = op = CSV_OP_WRITE;
-	if (op >= CSV_OP_MAP && !(s->knows & CSV_HELLO_R4)) {
-		x->status = -EOPNOTSUPP;
-		return 0;
-	}
-	rc = csv_rpc_send(s->tls, h, x->msg);
-	if (!rc)
-		rc = csv_rpc_recv(s->tls, h, x->reply);
-	if (!rc && (h->kind != CSV_RPC_REPLY || h->op != op || h->seq != seq))
-		rc = -EPROTO;
-	x->status = h->status;
-	return rc;
-}
-
-static int slot_call_carrying(struct csv_vol *v, struct csv_slot *s, const struct target *t,
-			      struct csv_rpc_hdr *h, struct exchange *x)
-{
-	struct csv_carried *carried = csv_carry_take(v, x->op);
-	const struct csv_rpc_msg *plain = x->msg;
-	struct csv_rpc_msg with_close;
-	int rc;
-
-	if (!carried)
-		return slot_call_remote(v, s, t, h, x);
-	with_close = *plain;
-	with_close.closed = carried->fh;
-	h->flags |= CSV_HDR_CLOSE;
-	x->msg = &with_close;
-	rc = slot_call_remote(v, s, t, h, x);
-	x->msg = plain;
-	csv_carry_end(v, carried, !rc && x->status <= 0);
-	return rc;
-}
-
-static int slot_call_leasing(struct csv_vol *v, struct csv_slot *s, const struct target *t,
-			     struct csv_rpc_hdr *h, struct exchange *x)
-{
-	const uint64_t sent_ms = cl_clock_ms(CLOCK_BOOTTIME);
-	int rc;
-
-	h->flags |= CSV_HDR_LEASES;
-	h->key = t->link;
-	rc = slot_call_carrying(v, s, t, h, x);
-	if (rc || h->kind != CSV_RPC_REPLY || !x->reply->leases.count)
-		return rc;
-	pthread_mutex_lock(&v->lock);
-	if (v->link == t->link)
-		csv_cache_learn(v->cache, &(struct csv_answered){x->op, x->msg, x->reply, x->status, sent_ms});
-	pthread_mutex_unlock(&v->lock);
-	return 0;
-}
-
-static int slot_call(struct csv_vol *v, unsigned slot, const struct target *t, struct exchange *x)
-{
-	struct csv_slot *s = &v->slots[slot];
-	struct csv_rpc_hdr h = {.kind = CSV_RPC_REQUEST,
-				.op = x->op,
-				.term = t->term,
-				.key = v->prkey,
-				.slot = slot,
-				.flags = x->flags,
-				.seq = s->seq};
-	struct csv_peer self = {v->d->node, v->d->instance, true};
-
-	if (x->op >= CSV_OP_LOCK && !t->posix) {
-		x->status = -EOPNOTSUPP;
-		return 0;
-	}
-	v->counts.requests++;
-	if (t->owner != v->d->node)
-		return (t->leasing ? slot_call_leasing : slot_call_remote)(v, s, t, &h, x);
-	x->status = CSV_STATUS_MOVED;
-	pthread_rwlock_rdlock(&v->owner_lock);
-	if (v->owner)
-		x->status = csv_owner_serve(v->owner, &self, &h, x->msg, x->reply,
-					    csv_thread_buf(CSV_BUF_DATA));
-	pthread_rwlock_unlock(&v->owner_lock);
-	return x->status == CSV_OWNER_NO_REPLY ? -ECONNRESET : 0;
 }
 
 /* ---- operations ---- */
@@ -433,7 +202,7 @@ static void slot_put(struct csv_vol *v, int slot)
 }
 
 /* Waits until the owner can be asked. 0 with the target, or an error. */
-static int active_wait(struct csv_vol *v, uint64_t deadline_ms, struct target *t)
+static int active_wait(struct csv_vol *v, uint64_t deadline_ms, struct csv_target *t)
 {
 	int rc = 0;
 
@@ -449,10 +218,10 @@ int csv_call_timeout(struct csv_vol *v, enum csv_rpc_op op, const struct csv_rpc
 		     struct csv_rpc_msg *ret_reply, int timeout_ms)
 {
 	uint64_t deadline = timeout_ms > 0 ? cl_now_ms() + (uint64_t)timeout_ms : 0;
-	struct exchange x = {.op = op, .msg = msg, .reply = ret_reply};
+	struct csv_exchange x = {.op = op, .msg = msg, .reply = ret_reply};
 	uint64_t first_term = 0;
 	int slot = slot_take(v, deadline);
-	struct target t;
+	struct csv_target t;
 	int rc;
 
 	if (slot < 0)
@@ -466,7 +235,7 @@ int csv_call_timeout(struct csv_vol *v, enum csv_rpc_op op, const struct csv_rpc
 		 * told, and infers what was done.
 		 */
 		x.flags = first_term && first_term != t.term ? CSV_HDR_RETRY : 0;
-		rc = slot_call(v, (unsigned)slot, &t, &x);
+		rc = csv_slot_call(v, (unsigned)slot, &t, &x);
 		if (rc && !first_term) /* MOVED and GRACE say that nothing was done */
 			first_term = t.term;
 		if (rc == -EMSGSIZE || rc == -EINVAL)
@@ -501,8 +270,8 @@ int csv_call(struct csv_vol *v, enum csv_rpc_op op, const struct csv_rpc_msg *ms
 int csv_link_call(struct csv_vol *v, enum csv_rpc_op op, const struct csv_rpc_msg *m,
 		     struct csv_rpc_msg *r)
 {
-	struct exchange x = {.op = op, .msg = m, .reply = r};
-	struct target t;
+	struct csv_exchange x = {.op = op, .msg = m, .reply = r};
+	struct csv_target t;
 	int rc;
 
 	pthread_mutex_lock(&v->lock);
@@ -512,7 +281,7 @@ int csv_link_call(struct csv_vol *v, enum csv_rpc_op op, const struct csv_rpc_ms
 	v->slots[LINK_SLOT].seq++;
 	pthread_mutex_unlock(&v->lock);
 	if (!rc)
-		rc = slot_call(v, LINK_SLOT, &t, &x);
+		rc = csv_slot_call(v, LINK_SLOT, &t, &x);
 	if (rc)
 		return -ENOTCONN;
 	return x.status > 0 ? -ENOTCONN : x.status;
@@ -585,7 +354,7 @@ static int local_recall(void *arg, struct csv_fh fh, uint64_t seq, uint32_t flag
 }
 
 /* Sets t->posix to what the owner knows. */
-static int link_connect(struct csv_vol *v, struct target *t, const char **ret_why)
+static int link_connect(struct csv_vol *v, struct csv_target *t, const char **ret_why)
 {
 	const struct csv_peer self = {v->d->node, v->d->instance, true};
 	struct csv_recall_sink sink = {local_recall, v};
@@ -605,7 +374,7 @@ static int link_connect(struct csv_vol *v, struct target *t, const char **ret_wh
 		pthread_rwlock_unlock(&v->owner_lock);
 		return status ? -EAGAIN : 0;
 	}
-	rc = remote_connect(v, &v->slots[LINK_SLOT], t, CSV_HELLO_RECALL, &tls, &knows, ret_why);
+	rc = csv_slot_connect(v, &v->slots[LINK_SLOT], t, CSV_HELLO_RECALL, &tls, &knows, ret_why);
 	if (rc)
 		return rc;
 	t->posix = knows & CSV_HELLO_POSIX;
@@ -670,7 +439,7 @@ static void recalls_serve(struct csv_vol *v)
  * Recalls are answered only after the reclaim.  That is soon enough: as long as others have yet to
  * reclaim, the owner sends none.
  */
-static void link_up(struct csv_vol *v, const struct target *t)
+static void link_up(struct csv_vol *v, const struct csv_target *t)
 {
 	uint64_t link;
 	int rc;
@@ -717,7 +486,7 @@ static void *link_main(void *arg)
 	is_link_thread = true;
 	for (;;) {
 		const char *why;
-		struct target t;
+		struct csv_target t;
 		int rc;
 
 		pthread_mutex_lock(&v->lock);
