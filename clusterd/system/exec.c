@@ -16,7 +16,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
-#include <sys/syscall.h>
+#include <sys/pidfd.h>
 #include <sys/vfs.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -322,7 +322,7 @@ static int oom_score(int adj)
 /* Goes on in a new process of that one's PID namespace, so that its orphans go to it. */
 static void namespace_enter(pid_t first, int err_fd)
 {
-	int fd = (int)syscall(SYS_pidfd_open, first, 0u);
+	int fd = pidfd_open(first, 0u);
 	pid_t pid = fd < 0 || setns(fd, CLONE_NEWPID) < 0 ? -1 : fork();
 
 	if (pid < 0)
@@ -446,7 +446,7 @@ uint64_t cd_exec_start(pid_t pid)
 
 static int pid_open(pid_t pid)
 {
-	int fd = (int)syscall(SYS_pidfd_open, pid, 0u);
+	int fd = pidfd_open(pid, 0u);
 
 	return fd < 0 ? -errno : fd;
 }
@@ -459,5 +459,5 @@ int cd_exec_kill_started(pid_t pid, uint64_t start)
 		return fd;
 	if (!start || cd_exec_start(pid) != start)
 		return -ESRCH;
-	return syscall(SYS_pidfd_send_signal, fd, SIGKILL, NULL, 0u) < 0 ? -errno : 0;
+	return pidfd_send_signal(fd, SIGKILL, NULL, 0u) < 0 ? -errno : 0;
 }

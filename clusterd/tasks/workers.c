@@ -10,7 +10,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/file.h>
-#include <sys/syscall.h>
+#include <sys/pidfd.h>
 
 #include "clusterd/core/protect/first_backups.h"
 #include "clusterd/daemon.h"
@@ -149,7 +149,7 @@ static void launch_run(struct cd_job *job)
 
 	if (rc < 0 && !l->role[0] && lseek(fd, CD_TASK_AT(text), SEEK_SET) > 0)
 		(void)dprintf(fd, "cannot start the worker: %s", strerror(-rc));
-	l->pidfd = rc > 0 && !l->role[0] ? (int)syscall(SYS_pidfd_open, rc, 0u) : -1;
+	l->pidfd = rc > 0 && !l->role[0] ? pidfd_open(rc, 0u) : -1;
 }
 
 static int32_t on_worker_end(int32_t pidfd, int32_t events, void *arg)

@@ -11,7 +11,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/syscall.h>
+#include <sys/pidfd.h>
 #include <unistd.h>
 
 #include "clusterd/system/paths.h"
@@ -110,12 +110,12 @@ static int name_kill(void *arg, pid_t pid, const char *name)
 
 	if (strcmp(arg, name) != 0)
 		return 0;
-	fd = (int)syscall(SYS_pidfd_open, pid, 0u);
+	fd = pidfd_open(pid, 0u);
 	if (fd < 0)
 		return errno == ESRCH ? 0 : -errno;
 	/* Still the same: the number was not given to another meanwhile. */
 	if (process_name(pid, now) == 1 && strcmp(now, name) == 0 &&
-	    syscall(SYS_pidfd_send_signal, fd, SIGKILL, NULL, 0u) < 0 && errno != ESRCH)
+	    pidfd_send_signal(fd, SIGKILL, NULL, 0u) < 0 && errno != ESRCH)
 		return -errno;
 	return 0;
 }

@@ -14,7 +14,7 @@
 #include <sys/sysmacros.h>
 #include <sys/file.h>
 #include <sys/socket.h>
-#include <sys/syscall.h>
+#include <sys/pidfd.h>
 #include <unistd.h>
 
 #include "clusterd/system/clock.h"
@@ -203,12 +203,12 @@ static pid_t holder_find(void)
 /* By pidfd, and only while it has the lock: a reused pid is never hit. */
 static void holder_end(pid_t pid)
 {
-	CL_CLEANUP_CLOSE int fd = pid > 1 ? (int)syscall(SYS_pidfd_open, pid, 0u) : -1;
+	CL_CLEANUP_CLOSE int fd = pid > 1 ? pidfd_open(pid, 0u) : -1;
 	char path[CD_PATH_MAX];
 
 	cd_path(path, sizeof(path), CD_DIR_RUN, "csvd.lock");
 	if (fd >= 0 && process_has(pid, path) > 0)
-		(void)syscall(SYS_pidfd_send_signal, fd, SIGKILL, NULL, 0u);
+		(void)pidfd_send_signal(fd, SIGKILL, NULL, 0u);
 }
 
 int cd_csvd_kill(int timeout_ms)
@@ -276,7 +276,7 @@ static int csvd_start(char *error, size_t cap_bytes)
 		snprintf(error, cap_bytes, "%s: %s", argv[0], strerror(-rc));
 		return rc;
 	}
-	process = (int)syscall(SYS_pidfd_open, pid, 0u);
+	process = pidfd_open(pid, 0u);
 	exited = process < 0 && errno == ESRCH;
 	while (cd_now_ms() < end) {
 		/* Possibly a csvd of an earlier start that has waited for the lock.  It is as new as ours. */

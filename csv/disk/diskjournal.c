@@ -14,7 +14,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
-#include <sys/syscall.h>
+#include <sys/pidfd.h>
 #include <unistd.h>
 
 #include "common/cl_file.h"
@@ -165,7 +165,7 @@ int csv_proc_look(pid_t pid, uint64_t start, int *ret_pidfd)
 
 	if (pid <= 1)
 		return -ENODATA;
-	fd = (int)syscall(SYS_pidfd_open, pid, 0u);
+	fd = pidfd_open(pid, 0u);
 	if (fd < 0)
 		return errno == ESRCH ? 0 : -errno;
 	p.fd = fd;

@@ -30,7 +30,7 @@
 #include <sys/ioctl.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
-#include <sys/syscall.h>
+#include <sys/pidfd.h>
 #include <sys/un.h>
 #include <unistd.h>
 
@@ -94,7 +94,7 @@ static void listen_to(struct session *s, uint32_t number, struct csvd_disk *disk
 	disk->notify = on_event;
 	disk->notify_arg = s;
 	if (disk->pidfd < 0) {
-		disk->pidfd = (int)syscall(SYS_pidfd_open, s->pid, 0);
+		disk->pidfd = pidfd_open(s->pid, 0);
 		disk->pid = s->pid;
 		disk->pid_start = s->pid_start;
 	}
@@ -508,7 +508,7 @@ static void *session_thread(void *arg)
 		csvd_disk_unclaim(disk);
 		had_disks = true;
 	}
-	process.fd = had_disks ? (int)syscall(SYS_pidfd_open, s->pid, 0) : -1;
+	process.fd = had_disks ? pidfd_open(s->pid, 0) : -1;
 	session_free(s);
 	/* A killed vmm closes its socket before it has exited. */
 	if (process.fd >= 0) {
