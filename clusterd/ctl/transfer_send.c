@@ -109,15 +109,16 @@ static bool answer_take(struct send *s)
 	json_t *answer;
 	int rc = ctl_transfer_hear(s->ssh_fd, -1, &answer);
 	bool ok = json_is_true(json_object_get(answer, "ok")) && cl_name_valid(ctl_text(answer, "cluster"));
+	/* All that an older release says about an offer that it cannot take. */
+	bool is_older = strstr(ctl_text(answer, "error"), "protocol version");
 
 	if (ok) {
 		snprintf(s->cluster, sizeof(s->cluster), "%s", ctl_text(answer, "cluster"));
 		ctl_clean_text(s->node, sizeof(s->node), ctl_text(answer, "node"));
-	} else if (ctl_transfer_version(s->offer) == CTL_TRANSFER_VERSION_QCOW2 && strstr(ctl_text(answer, "error"), "protocol version")) {
-		/* All that an older release says. */
+	} else if (ctl_transfer_version(s->offer) == CTL_TRANSFER_VERSION_QCOW2 && is_older) {
 		fail(s, s->ctl->to_cluster, "qcow2 overlays need functional level 10 there; upgrade that cluster, or delete the checkpoints");
 	} else if (ctl_text(answer, "error")[0]) {
-		if (sends_images(s) && strstr(ctl_text(answer, "error"), "protocol version"))
+		if (sends_images(s) && is_older)
 			s->needs_raw = "the other cluster has an older release";
 		fail(s, s->ctl->to_cluster, ctl_text(answer, "error"));
 	} else {

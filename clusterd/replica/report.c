@@ -172,6 +172,16 @@ void replica_service_failed(struct replica *r, uint64_t now_ms, const char *name
 	replica_notes_propose(r);
 }
 
+/* NULL: the cluster is below `level`, from which its log knows this trouble. */
+static struct core_command *trouble_begin(struct replica *r, uint64_t now_ms, enum core_trouble trouble, uint32_t level)
+{
+	struct core_command *cmd = replica_fresh(r);
+
+	r->now_ms = now_ms;
+	cmd->trouble = (uint8_t)trouble;
+	return r->st.level < level ? NULL : cmd;
+}
+
 static void trouble_note(struct replica *r, struct core_command *cmd, const char *name, uint64_t generation)
 {
 	cmd->kind = CORE_CMD_VM_TROUBLE;
@@ -187,36 +197,30 @@ static void trouble_note(struct replica *r, struct core_command *cmd, const char
 void replica_vm_trouble(struct replica *r, uint64_t now_ms, const char *name, uint64_t generation,
 			enum core_trouble trouble, const char *text)
 {
-	struct core_command *cmd = replica_fresh(r);
+	struct core_command *cmd = trouble_begin(r, now_ms, trouble, trouble == CORE_TROUBLE_STORAGE ? CORE_LEVEL_R3 : CORE_LEVEL_R2);
 
-	r->now_ms = now_ms;
-	if (r->st.level < (trouble == CORE_TROUBLE_STORAGE ? CORE_LEVEL_R3 : CORE_LEVEL_R2))
+	if (!cmd)
 		return;
-	cmd->trouble = (uint8_t)trouble;
 	core_str_copy(cmd->text, sizeof(cmd->text), text);
 	trouble_note(r, cmd, name, generation);
 }
 
 void replica_vm_boot(struct replica *r, uint64_t now_ms, const char *name, uint64_t generation, struct cl_boot boot)
 {
-	struct core_command *cmd = replica_fresh(r);
+	struct core_command *cmd = trouble_begin(r, now_ms, CORE_TROUBLE_BOOT, CORE_LEVEL_R5);
 
-	r->now_ms = now_ms;
-	if (r->st.level < CORE_LEVEL_R5)
+	if (!cmd)
 		return;
-	cmd->trouble = CORE_TROUBLE_BOOT;
 	cmd->boot = boot;
 	trouble_note(r, cmd, name, generation);
 }
 
 void replica_vm_smm(struct replica *r, uint64_t now_ms, const char *name, uint64_t generation, uint8_t seen)
 {
-	struct core_command *cmd = replica_fresh(r);
+	struct core_command *cmd = trouble_begin(r, now_ms, CORE_TROUBLE_SMM, CORE_LEVEL_R5);
 
-	r->now_ms = now_ms;
-	if (r->st.level < CORE_LEVEL_R5)
+	if (!cmd)
 		return;
-	cmd->trouble = CORE_TROUBLE_SMM;
 	cmd->smm = seen;
 	trouble_note(r, cmd, name, generation);
 }
