@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0-or-later
-"""Real vmms and tunnels: lent memory, a damaged frame, and escalation. Needs what moves.py needs.
+"""Real vmms and tunnels: lent memory, a damaged frame, escalation, and a hopeless pre-copy.
+Needs what moves.py needs.
 
 With the directory of a release (tests/compat/build-release): migration from and to its programs.
 """
@@ -8,8 +9,10 @@ import os
 import pathlib
 import re
 import socket
+import struct
 import subprocess
 import sys
+import time
 
 sys.dont_write_bytecode = True
 import moves  # noqa: E402
@@ -18,6 +21,7 @@ from moves import need, wait  # noqa: E402
 
 NEW = moves.BUILD
 VGA_BYTES = 1 << 17
+DATA, READY, ERROR = 1, 3, 5  # the records of a transfer
 
 
 def programs(vmm, tunnel):
@@ -76,6 +80,48 @@ class Lending(moves.Test):
         b = self.incoming("escalated")
         figures = self.commit(a, b, escalate_ms=600000, **hopeless)
         need(figures["throttle_pct"] > 0, f"throttled, then paused longer: {figures}")
+
+    def precopy(self, a):
+        """The stream, or None while the previous transfer is ending."""
+        try:
+            return self.stream(a, "transfer", generation=a.control.call("status")["generation"],
+                               memory_only=True, downtime_ms=1000)[0]
+        except moves.Refused as refusal:
+            if refusal.code != "EBUSY":
+                raise
+
+    def first_pass(self, a, stall_s):
+        """Relays a planned failover's first pass, after a stall in its memory. Gives the record
+        that ends the pass."""
+        b = self.started("site", options=["--incoming"])
+        wait("the destination waits", lambda: b.state() == "incoming")
+        there, _ = self.stream(b, "receive", peer="n1", disks=False)
+        here = wait("the source begins", lambda: self.precopy(a))
+        with here, there, here.makefile("rb") as records:
+            accepted = False  # the first READY asks about the hardware
+            while True:
+                kind, _, length, _, _ = struct.unpack("<BBIQQ", records.read(22))
+                payload = records.read(length)
+                if kind == DATA:
+                    if accepted:
+                        time.sleep(stall_s)
+                        stall_s = 0
+                    there.sendall(payload)
+                elif kind == READY and not accepted:
+                    reply, accepted = there.recv(4096), True
+                    here.sendall(struct.pack("<H", len(reply)) + reply)
+                else:
+                    break
+        self.dismiss(b)
+        return kind, payload
+
+    def hopeless(self, a):
+        """A starved guest writes too little for the refusal, so that may take several attempts."""
+        need(self.first_pass(a, 0)[0] == READY, "a fast link finishes the first pass")
+        text = wait("a slow link is refused in the first pass",
+                    lambda: (end := self.first_pass(a, 10))[0] == ERROR and end[1])
+        need(b"even throttled" in text, text)
+        a.goes_on("after the refusal")
 
     def layout(self):
         subprocess.run(["cc", "-c", f"{moves.TOP}/bench/versus/ticker.S", "-o", f"{self.top}/bios"],
@@ -146,6 +192,7 @@ class Lending(moves.Test):
             return
         a = self.modes(a)
         self.damaged(a)
+        self.hopeless(a)
         self.escalation(a)
         moves.check_output("over all migrations", *(vm.said for vm in self.vms))
         self.paged()

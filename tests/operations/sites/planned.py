@@ -70,7 +70,7 @@ def pause_target(c):
                            ("--max-pause 2s --shutdown", "either")):
         c.refused(MAIN, f"replica failover busy {options}", words)
     c.refused(DR, "replica failover busy --shutdown --force", "at the primary site")
-    for limit in "500K", "3M":  # found in the first pass, and after throttling
+    for limit in "500K", "3M":  # the guest writes in bursts, so only throttling shows the excess
         refused_under(g, limit, "--max-pause 400ms", (2, 0, 8192, 8192), "of memory")
     refused_under(g, "3M", "--max-pause 400ms", (3, 0, 16384, 8192, 2), "")
     c.do(MAIN, "replica pair dr --limit 2M")
