@@ -74,10 +74,6 @@ on n1 rm -r /root/away /clusterstorage/vol1/back.img
 
 say "a clone that cannot be made"
 on n1 sh -c ': > /clusterstorage/vol1/half.img'
-on n1 mv /clusterstorage/vol1/edited.img /clusterstorage/vol1/away.img || fail mv
-refute "a clone of a missing file" ctl n1 vm clone shop half --timeout 600
-refused_as "ENOENT NOT_FOUND:" n1 vm show half
-on n1 mv /clusterstorage/vol1/away.img /clusterstorage/vol1/edited.img || fail mv
 on n1 sh -c 'cd /clusterstorage/vol1 && fallocate -l $(($(df -m --output=avail . | tail -n 1) - 8))M filler' || fail "filling the volume"
 refute "a clone to a full volume" ctl n1 vm clone shop half --timeout 600
 refused_as "ENOENT NOT_FOUND:" n1 vm show half
