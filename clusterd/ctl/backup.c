@@ -88,6 +88,7 @@ static int passphrase_get(const struct ctl *ctl, bool twice, char out[PASSPHRASE
 		rc = passphrase_file_read(ctl->passphrase_file, out, verbatim);
 		if (rc < 0)
 			return ctl_error(ctl, CTL_USAGE, "EINVAL", "%s: %s", ctl->passphrase_file, strerror(-rc));
+		ctl_secret_warn(ctl->passphrase_file, 1, out, strlen(out));
 	} else if (!line_ask("passphrase: ", out) || (twice && !line_ask("repeat passphrase: ", again))) {
 		return ctl_error(ctl, CTL_USAGE, "EINVAL", "there is no terminal to ask for the passphrase: --passphrase-file FILE");
 	} else if (twice && strcmp(out, again) != 0) {

@@ -33,9 +33,11 @@ static int secrets_read(const struct ctl *ctl, json_t *secrets)
 		return ctl_error(ctl, CTL_USAGE, "EINVAL", "%s: %s", ctl->secret_file, ctl_text_file_error(rc));
 	rest = text;
 	while ((line = strsep(&rest, "\n"))) {
+		const char *equals = strchr(line, '=');
+
 		number++;
-		if (line[0] != '#' && strchr(line, '=') && strchr(" \t", line[strlen(line) - 1]))
-			fprintf(stderr, "clusterctl: warning: %s:%u ends with white space, which is part of the value\n", ctl->secret_file, number);
+		if (line[0] != '#' && equals)
+			ctl_secret_warn(ctl->secret_file, number, equals + 1, strlen(equals + 1));
 		if (line[strspn(line, " \t")] && line[0] != '#' && !pair_add(secrets, line)) {
 			rc = ctl_error(ctl, CTL_USAGE, "EINVAL", "%s:%u: expected NAME=VALUE",
 				       ctl->secret_file, number);

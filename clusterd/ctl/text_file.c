@@ -3,6 +3,7 @@
 #include "clusterd/ctl/text_file.h"
 
 #include <errno.h>
+#include <stdio.h>
 
 #include "clusterd/system/paths.h"
 #include "common/cl_cleanup.h"
@@ -47,4 +48,19 @@ int ctl_text_file_read(const char *path, size_t max_bytes, char **ret_text, size
 const char *ctl_text_file_error(int rc)
 {
 	return rc == -EILSEQ ? "not a text file; allowed: UTF-8 or UTF-16" : strerror(-rc);
+}
+
+void ctl_secret_warn(const char *path, unsigned line, const char *secret, size_t len_bytes)
+{
+	const char *doubt = NULL;
+
+	if (len_bytes && strchr(" \t", secret[len_bytes - 1]))
+		doubt = "ends with white space, which is";
+	else if (len_bytes > 1 && strchr("\"'", secret[0]) && secret[len_bytes - 1] == secret[0])
+		doubt = "is in quotes, which are";
+	else if (memmem(secret, len_bytes, " #", 2))
+		doubt = "has a comment, which is";
+	if (doubt)
+		fprintf(stderr, "clusterctl: warning: %s:%u %s part of the value\n", path, line,
+			doubt);
 }

@@ -14,5 +14,7 @@ int ctl_text_file_read(const char *path, size_t max_bytes, char **ret_text, size
 /* The same for bytes in memory. */
 int ctl_text_decode(const void *data, size_t len_bytes, char **ret_text, size_t *ret_len_bytes);
 const char *ctl_text_file_error(int rc);
+/* A secret is used as typed. Warns if a part of it looks like file syntax, without showing it. */
+void ctl_secret_warn(const char *path, unsigned line, const char *secret, size_t len_bytes);
 
 #endif

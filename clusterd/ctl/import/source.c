@@ -33,6 +33,8 @@ int ctl_secret_file_add(const struct ctl *ctl, json_t *request, const char *key,
 		problem = "expected one line with the password";
 	else if (json_object_set_new(request, key, json_stringn(text, len)) < 0)
 		problem = "expected UTF-8 text";
+	else if (strstr(key, "password"))
+		ctl_secret_warn(path, 1, text, len);
 	cl_secret_free(text);
 	return problem ? ctl_error(ctl, CTL_USAGE, "EINVAL", "--%s-file %.300s: %s",
 				   strcmp(key, "mutual_password") ? key : "mutual-password", path,

@@ -157,5 +157,24 @@ class Spellings(ImportCase):
             self.assertEqual(self.ctl("config", "check", write("c.json", config, encoding)), 0,
                              self.said)
 
+    def test_doubtful_secret_gets_a_warning(self) -> None:
+        for value, warning in (("planted secret ", "ends with white space"),
+                               ('"planted secret"', "is in quotes"),
+                               ("planted secret # old", "has a comment"), ("planted 's#1'", "")):
+            write("word", value + "\r\n")
+            write("pairs", f"# a 'comment' \npassword={value}\n")
+            for place, *argv in (
+                    ("pairs:2", "fence", "device", "add", "b", "--agent", "fence_x", "--node", "n",
+                     "--secret-file", "pairs"),
+                    ("word:1", "share", "add", "a", "--source", "//nas/a", "--user", "u",
+                     "--password-file", "word"),
+                    ("word:1", "backup", "out", "--passphrase-file", "word")):
+                self.ctl(*argv)
+                self.assertEqual(re.findall("warning: (.*), which", self.said),
+                                 [f"{place} {warning}"] if warning else [], argv)
+                self.assertNotIn("planted", self.said)
+                if argv[0] != "backup":
+                    self.assertIn(json.dumps(value), json.dumps(self.requests))
+
 
 main()
