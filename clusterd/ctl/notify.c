@@ -27,6 +27,8 @@ int ctl_notify_add(struct ctl *ctl)
 		if (!fgets(line, sizeof(line), stdin))
 			return ctl_error(ctl, CTL_USAGE, "EINVAL", "standard input has no line with an address");
 		line[strcspn(line, "\r\n")] = '\0';
+		for (size_t len = strlen(line); len && strchr(" \t", line[len - 1]); len--)
+			line[len - 1] = '\0';
 		to = line + (strncmp(line, "\xef\xbb\xbf", 3) == 0 ? 3 : 0);
 	}
 	return ctl_change(ctl, json_pack("{s:s s:s s:s*}", "do", "notify-add", "to", to, "level", ctl->level));

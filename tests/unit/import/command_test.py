@@ -176,5 +176,10 @@ class Spellings(ImportCase):
                 if argv[0] != "backup":
                     self.assertIn(json.dumps(value), json.dumps(self.requests))
 
+    def test_recipient_from_standard_input(self) -> None:
+        write("to", "mail:ops@example.org \t\r\n", "utf-8-sig")
+        self.ctl("notify", "add", "-", wrapper=("sh", "-c", 'exec "$@" < to', "sh"))
+        self.assertEqual(self.requests["notify-add"]["to"], "mail:ops@example.org")
+
 
 main()
