@@ -134,8 +134,11 @@ int ctl_connect(struct ctl *ctl)
 int ctl_call(struct ctl *ctl, json_t *request, int timeout_ms, json_t **ret_reply)
 {
 	json_t *reply = NULL;
-	int rc = ctl_connect(ctl);
+	int rc;
 
+	if (!request) /* json_pack() has refused a string */
+		return ctl_error(ctl, CTL_USAGE, "EINVAL", "an argument or the standard input is not UTF-8 text");
+	rc = ctl_connect(ctl);
 	if (rc != CTL_OK) {
 		json_decref(request);
 		return rc;

@@ -181,5 +181,12 @@ class Spellings(ImportCase):
         self.ctl("notify", "add", "-", wrapper=("sh", "-c", 'exec "$@" < to', "sh"))
         self.assertEqual(self.requests["notify-add"]["to"], "mail:ops@example.org")
 
+    def test_request_that_is_not_utf8(self) -> None:
+        write("to", "mail:ops@example.org\r\n", "utf-16")
+        for to in "-", b"mail:b\xfcro@example.org":
+            status = self.ctl("notify", "add", to, wrapper=("sh", "-c", 'exec "$@" < to', "sh"))
+            self.assertEqual((status, self.requests), (2, {}), self.said)
+            self.assertIn("not UTF-8", self.said)
+
 
 main()
