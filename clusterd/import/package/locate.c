@@ -36,11 +36,15 @@ static void piece_add(struct pieces *p, const struct package_file *file)
 	p->packed |= file->packed;
 }
 
-/* Verifies the parts against each entry of the manifest for that file. */
+/*
+ * Verifies the parts against each entry of the manifest for that file.  A chunked file needs no
+ * entry, because a manifest may list either the chunks or the whole.
+ */
 static int verify(const struct locator *l, const char *name, const struct stream_part *parts,
-		  size_t n_parts)
+		  size_t n_parts, bool chunked)
 {
 	const char *text = l->manifest && l->options->scratch ? l->manifest : "";
+	bool missing = l->manifest && l->options->scratch && !chunked;
 	struct manifest_entry entry;
 	char decoded[PATH_MAX];
 	int r;
@@ -51,10 +55,14 @@ static int verify(const struct locator *l, const char *name, const struct stream
 		if (strcasecmp(file_name_base(entry.name), file_name_base(name)) != 0 &&
 		    strcasecmp(file_name_base(decoded), file_name_base(name)) != 0)
 			continue;
+		missing = false;
 		r = manifest_verify(&entry, parts, n_parts, l->package->vm);
 		if (r < 0)
 			break;
 	}
+	if (r == 0 && missing)
+		foreign_note(l->package->vm,
+			     "the manifest has no checksum of %s; that file is not verified", name);
 	return r;
 }
 
@@ -82,7 +90,8 @@ int locate_manifest(struct locator *locator, const struct package_file *descript
 	}
 	package->vm->unverified = !locator->options->scratch || description->packed;
 	r = package_text(package, file, &locator->manifest);
-	return r < 0 || description->packed ? r : verify(locator, description->name, &part, 1);
+	return r < 0 || description->packed ? r
+					    : verify(locator, description->name, &part, 1, false);
 }
 
 /* An OVF names a file by a URL, which not every tool encodes. */
@@ -217,8 +226,8 @@ static int pieces_check(struct locator *l, const struct foreign_disk *disk, cons
 				    (unsigned long long)p->size_bytes,
 				    (unsigned long long)disk->file_bytes);
 	for (size_t i = 0; r == 0 && chunked && !p->packed && i < p->count; i++)
-		r = verify(l, p->files[i]->name, &p->parts[i], 1);
-	return r < 0 || p->packed ? r : verify(l, p->name, p->parts, p->count);
+		r = verify(l, p->files[i]->name, &p->parts[i], 1, true);
+	return r < 0 || p->packed ? r : verify(l, p->name, p->parts, p->count, chunked);
 }
 
 /* Joins and decompresses the pieces into the scratch directory. */
@@ -350,7 +359,7 @@ static int part_locate(struct locator *l, struct foreign_saved_part *part)
 	part->packed = file->packed;
 	r = pieces_permit(l, &(struct pieces){ .files = &file, .count = 1 });
 	r = r < 0 ? r : checksum_require(l, part->reference);
-	return r < 0 || file->packed ? r : verify(l, part->reference, &range, 1);
+	return r < 0 || file->packed ? r : verify(l, part->reference, &range, 1, false);
 }
 
 int locate_saved(struct locator *locator, const struct package_file *description)

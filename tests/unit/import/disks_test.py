@@ -280,5 +280,16 @@ class Packages(ImportCase):
         write("app.ovf", ovf(name="edited"))
         self.refuses("app.ovf does not match the manifest", "app.ovf")
 
+    def test_manifest_that_lacks_a_file(self) -> None:
+        text = ""
+        for name in "app.ovf", "a.vmdk":
+            write("app.mf", text)
+            self.imports("app.ovf", disks=[A])
+            self.assertIn(f"no checksum of {name}", self.said)
+            text += f"SHA1({name})= {hashlib.sha1(Path(name).read_bytes()).hexdigest()}\n"
+        write("app.mf", text)
+        self.imports("app.ovf", disks=[A])
+        self.assertNotIn("no checksum", self.said)
+
 
 main()
