@@ -6,6 +6,8 @@
 
 #include "clusterd/core/protect/syntax.h"
 #include "clusterd/system/shared_secrets.h"
+#include "common/cl_cleanup.h"
+#include "common/cl_text.h"
 #include "protect/backup/backup.h"
 #include "protect/repository/repository.h"
 #include "protect/storage/bucket.h"
@@ -32,11 +34,22 @@ static int secrets_load(struct pr_target *t)
 static int ca_load(struct pr_target *t)
 {
 	const char *path = pr_text(pr_get(t->record, "settings"), "ca_file");
-	const int rc = path[0] ? cd_file_read(path, CA_BYTES_MAX, &t->ca_pem, NULL) : 0;
+	CL_CLEANUP_FREE char *data = NULL;
+	size_t len_bytes;
+	int rc;
 
+	if (!path[0])
+		return 0;
+	rc = cd_file_read(path, CA_BYTES_MAX, &data, &len_bytes);
 	if (rc < 0)
 		return pr_fail(rc, "CA file %s: %s; every node needs it", path, strerror(-rc));
-	return path[0] && !strstr(t->ca_pem, "-----BEGIN ")
+	t->ca_pem = calloc(1, CL_TEXT_DECODED_MAX(len_bytes));
+	if (!t->ca_pem)
+		abort();
+	/* A file that is not text is used up to its first NUL, which some exports append. */
+	if (cl_text_decode(data, len_bytes, t->ca_pem, &len_bytes) < 0)
+		memcpy(t->ca_pem, data, strlen(data) + 1);
+	return !strstr(t->ca_pem, "-----BEGIN ")
 		       ? pr_fail(-EINVAL, "CA file %s has no certificate in PEM format", path)
 		       : 0;
 }

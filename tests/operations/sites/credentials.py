@@ -26,6 +26,7 @@ def server_start(c):
                    cwd=shared, check=True, capture_output=True)
     tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
     tls.load_cert_chain(f"{shared}/s3.pem", f"{shared}/s3.key")
+    Path(shared, "s3-ca.pem").write_text(Path(shared, "s3.pem").read_text(), "utf-16")
     server = s3_mock.Mock((address, 0), tls)
     with contextlib.closing(s3_mock.Mock()) as plain:  # the test's client has no TLS
         Bucket(plain, "cloud").create(lock=False)
@@ -47,7 +48,7 @@ def rotated_credentials(c):
         c.refused(MAIN, add, "--credentials-file")
         add += f" {credentials(c, SECRET_KEY)}"
         c.refused(MAIN, add, "certificate")
-        c.do(MAIN, f"{add} --ca-file /shared/s3.pem")
+        c.do(MAIN, f"{add} --ca-file /shared/s3-ca.pem")
         c.refused(MAIN, "backup-target set cloud --object-lock 1d", "object lock")
         c.do(MAIN, "backup-job create cloud --target cloud --vms cloud --schedule manual")
         rotate = f"backup-target set cloud {credentials(c, ROTATED)}"
