@@ -356,6 +356,7 @@ void cd_effect_vm_restore(struct cd_effect *fx)
 	if (fx->result.outcome == CL_FAILED)
 		fx->result.outcome = CL_UNKNOWN;
 	if (fx->result.outcome == CL_DONE && cd_feeder_filled(fx)) {
+		cd_feeder_stop(&feeder); /* which keeps opening the file */
 		(void)folders_again(fx, cd_effect_name_there(dir, taken), &root, &dir);
 		taken_remove(dir);
 		(void)unlinkat(root, fx->vm.name, AT_REMOVEDIR);

@@ -21,24 +21,20 @@
 static void file_give(const struct cd_feeder *feeder)
 {
 	CL_CLEANUP_CLOSE int fd = -1;
-	CL_CLEANUP_FREE char *error = NULL;
-	json_t *result = NULL;
 
 	for (unsigned i = 0; fd < 0 && i < CL_ARRAY_LEN(feeder->paths) && feeder->paths[i]; i++)
 		fd = open(feeder->paths[i], O_RDONLY | O_NOFOLLOW | O_CLOEXEC);
 	if (fd >= 0)
-		(void)cd_vmproc_call_fd(feeder->vm, &(struct cl_ctl_call){ .verb = "restore-file", .fd = fd, .timeout_ms = CALL_MS }, &result, &error);
-	json_decref(result);
+		cd_vmproc_file_offer(feeder->vm, fd, CALL_MS);
 }
 
+/* Without asking whether the vmm needs the file: its answer may wait for a page too. */
 static void *feed(void *arg)
 {
 	const struct cd_feeder *feeder = arg;
-	struct cd_vm_status status;
 
 	while (poll(&(struct pollfd){ .fd = feeder->end_fd, .events = POLLIN }, 1, FEED_POLL_MS) <= 0)
-		if (cd_vmproc_status(feeder->vm, CALL_MS, &status) == 0 && status.needs_file)
-			file_give(feeder);
+		file_give(feeder);
 	return NULL;
 }
 

@@ -241,7 +241,7 @@ int cd_vmproc_call(const char *name, const char *verb, json_t *args, int timeout
 		ret_result, ret_error);
 }
 
-int cd_vmproc_call_fd(const char *name, const struct cl_ctl_call *call, json_t **ret_result, char **ret_error)
+static int socket_call(const char *name, const char *socket, const struct cl_ctl_call *call, json_t **ret_result, char **ret_error)
 {
 	const uint64_t begin_ms = cl_now_ms();
 	struct cl_ctl_call rest = *call;
@@ -251,7 +251,7 @@ int cd_vmproc_call_fd(const char *name, const struct cl_ctl_call *call, json_t *
 
 	*ret_result = NULL;
 	*ret_error = NULL;
-	cd_path(path, sizeof(path), CD_DIR_RUN, "vm/%s/control.sock", name);
+	cd_path(path, sizeof(path), CD_DIR_RUN, "vm/%s/%s", name, socket);
 	rc = cl_ctl_client_connect_within(path, call->timeout_ms, &client);
 	if (rc < 0) {
 		json_decref(call->args);
@@ -261,6 +261,23 @@ int cd_vmproc_call_fd(const char *name, const struct cl_ctl_call *call, json_t *
 	rc = cl_ctl_client_call_fd(client, &rest, ret_result, ret_error);
 	cl_ctl_client_free(client);
 	return rc;
+}
+
+int cd_vmproc_call_fd(const char *name, const struct cl_ctl_call *call, json_t **ret_result, char **ret_error)
+{
+	return socket_call(name, "control.sock", call, ret_result, ret_error);
+}
+
+void cd_vmproc_file_offer(const char *name, int fd, int timeout_ms)
+{
+	const struct cl_ctl_call call = { .verb = "restore-file", .fd = fd, .timeout_ms = timeout_ms };
+	CL_CLEANUP_FREE char *error = NULL;
+	json_t *result;
+
+	/* The vmm of level 10 has only its control socket. */
+	if (socket_call(name, "restore.sock", &call, &result, &error) == -ENOENT && !error)
+		(void)cd_vmproc_call_fd(name, &call, &result, &error);
+	json_decref(result);
 }
 
 int cd_vmproc_status(const char *name, int timeout_ms, struct cd_vm_status *ret_status)
@@ -281,7 +298,6 @@ int cd_vmproc_status(const char *name, int timeout_ms, struct cd_vm_status *ret_
 	us = json_integer_value(json_object_get(json_object_get(result, "migration"), "downtime_us"));
 	ret_status->downtime_us = us > 0 ? (uint64_t)us : 0;
 	ret_status->unread = json_is_object(json_object_get(result, "unread"));
-	ret_status->needs_file = json_is_true(json_object_get(json_object_get(result, "unread"), "waits"));
 	json_decref(result);
 	return state ? 0 : -EBADMSG;
 }

@@ -46,13 +46,14 @@ int cd_vmproc_call(const char *name, const char *verb, json_t *args, int timeout
 bool cd_vmproc_own_trouble(int rc);
 /* The same with a descriptor that goes with it. */
 int cd_vmproc_call_fd(const char *name, const struct cl_ctl_call *call, json_t **ret_result, char **ret_error);
+/* Offers a restored vmm its saved file again.  The vmm keeps the descriptor only if its own has failed. */
+void cd_vmproc_file_offer(const char *name, int fd, int timeout_ms);
 
 struct cd_vm_status {
 	char state[24];
 	uint64_t generation;
 	uint64_t downtime_us; /* of its last move, as it says */
 	bool unread;	      /* it still reads memory from its saved file */
-	bool needs_file;      /* ... and waits for another descriptor of that */
 };
 
 int cd_vmproc_status(const char *name, int timeout_ms, struct cd_vm_status *ret_status);

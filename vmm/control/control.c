@@ -129,7 +129,7 @@ int vmm_control_new(const struct vmm_control_params *params, struct vmm_control 
 		return -ENOMEM;
 	c->vm = params->vm;
 	c->signal_fd = params->signal_fd;
-	c->restore.fd = c->job_fd = c->announce_fd = c->link_fd = c->incoming_fd = -1;
+	c->restore.fd = c->restore.end_fd = c->job_fd = c->announce_fd = c->link_fd = c->incoming_fd = -1;
 	pthread_mutex_init(&c->lock, NULL);
 	pthread_cond_init(&c->wake, NULL);
 	pthread_cond_init(&c->worker_turn, NULL);
@@ -183,7 +183,7 @@ static void announce_arm(struct vmm_control *c, unsigned ms)
 	(void)timerfd_settime(c->announce_fd, 0, &t, NULL);
 }
 
-/* A round that cannot be sent is tried again: this thread must stay free to take the file that a device waits for. */
+/* A round that cannot be sent is tried again: a device may hold its lock while it waits for a page of the saved file. */
 static void announce_round(struct vmm_control *c)
 {
 	if (!vmm_net_announce(c->vm) || c->announce_left-- == ANNOUNCE_ROUNDS)

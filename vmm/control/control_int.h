@@ -97,6 +97,10 @@ struct restore {
 	char path[PATH_MAX];
 	struct vmm_outline outline;
 	struct vmm_demand *demand; /* NULL: the file has no outline */
+	struct cl_ctl_server *server; /* restore.sock, while the file is read on demand */
+	pthread_t server_thread;
+	bool serves;
+	int end_fd; /* ends that thread; -1: none */
 };
 
 /* A verb that the worker parses and runs while the VM is running.  0 and perhaps a result, or -errno and a message. */

@@ -187,7 +187,7 @@ json_t *vmm_status_json(struct vmm_control *c)
 		json_object_set_new(o, "lease_ms",
 				    json_integer((json_int_t)vmm_guard_left_ms(vm->guard)));
 	}
-	/* A device may wait for a page under its lock, and only this thread can take the file that the page comes from. */
+	/* A device may wait for a page under its lock. */
 	if (unread) {
 		json_object_set_new(o, "unread", json_pack("{s:I s:b}", "bytes", (json_int_t)unread, "waits", waits));
 	} else {

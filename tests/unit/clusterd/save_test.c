@@ -75,6 +75,10 @@ int cd_vmproc_call_fd(const char *name, const struct cl_ctl_call *call, json_t *
 	return 0;
 }
 
+void cd_vmproc_file_offer(const char *name, int fd, int timeout_ms)
+{
+}
+
 int cd_effect_vmm_here(struct cd_effect *f)
 {
 	return state != NULL;
