@@ -240,6 +240,8 @@ int vmm_job_take_over(struct vmm_control *c, char **ret_error);
 /* ---- control_restore.c ---- */
 /* As root. */
 int vmm_restore_open(struct vmm_control *c, const char *path, char **ret_error);
+/* Starts the thread of restore.sock, if there is that socket.  Before the filters; 0 or an errno. */
+int vmm_restore_serve(struct vmm_control *c);
 /* On the worker. */
 int vmm_job_restore(struct vmm_control *c, struct vmm_recv_stats *ret_stats, char **ret_error);
 void vmm_do_restore_file(struct vmm_control *c, struct cl_ctl_request req, const json_t *msg);

@@ -73,17 +73,27 @@ static void on_request(void *arg, struct cl_ctl_request req, const char *verb, c
  */
 static void *serve(void *arg)
 {
-	struct restore *restore = arg;
+	struct vmm_control *c = arg;
+	struct restore *restore = &c->restore;
 	struct pollfd p[] = { { .fd = restore->end_fd, .events = POLLIN }, { .fd = cl_ctl_server_fd(restore->server), .events = POLLIN } };
 
-	pthread_setname_np(pthread_self(), "vmm-refill");
+	pthread_setname_np(pthread_self(), "vmm-reopen");
+	if (c->vm->confine)
+		c->vm->confine(VMM_THREAD_CONTROL);
 	while (poll(p, CL_ARRAY_LEN(p), -1) <= 0 || !p[0].revents)
 		cl_ctl_server_service(restore->server);
 	cl_ctl_server_free(cl_steal_ptr(restore->server));
 	return NULL;
 }
 
-/* Before the sandbox.  The thread starts inside it, with the restore's job. */
+int vmm_restore_serve(struct vmm_control *c)
+{
+	const int r = c->restore.server ? pthread_create(&c->restore.server_thread, NULL, serve, c) : 0;
+
+	c->restore.serves = !r && c->restore.demand;
+	return r;
+}
+
 static int server_open(struct vmm_control *c, char **ret_error)
 {
 	CL_CLEANUP_CLOSE int fd = vmm_rundir_socket(c->vm->run_dir, "restore.sock");
@@ -142,10 +152,6 @@ int vmm_job_restore(struct vmm_control *c, struct vmm_recv_stats *ret_stats, cha
 	int r;
 
 	if (restore->demand) {
-		r = -pthread_create(&restore->server_thread, NULL, serve, restore);
-		if (r < 0)
-			return vmm_error(ret_error, -r, "cannot create a thread: %s", strerror(-r));
-		restore->serves = true;
 		/* vhost's thread cannot be killed while it waits for a page, and then neither can the vmm. */
 		vmm_net_logged(c->vm, true);
 		r = vmm_recv(vmm_migrant_port(c->migrant), &restore->outline.link, &params, ret_stats, ret_error);

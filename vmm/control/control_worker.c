@@ -128,10 +128,11 @@ int vmm_control_start(struct vmm_control *c, char **ret_error)
 
 	sigfillset(&all);
 	pthread_sigmask(SIG_SETMASK, &all, &old);
-	r = pthread_create(&c->worker, NULL, worker_main, c);
+	r = vmm_restore_serve(c);
+	r = r ? r : pthread_create(&c->worker, NULL, worker_main, c);
 	pthread_sigmask(SIG_SETMASK, &old, NULL);
 	if (r)
-		return vmm_error(ret_error, r, "worker thread: %s", strerror(r));
+		return vmm_error(ret_error, r, "cannot create a thread: %s", strerror(r));
 	c->worker_made = true;
 	return 0;
 }
