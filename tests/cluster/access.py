@@ -143,6 +143,9 @@ def prepare(world):
     worlds.sh("ip", "addr", "add", "10.99.0.200/24", "dev", "br0")
     schedule.wait_for("the console listens", 60, lambda: n1.run(
         "grep", "-q", ":1CEB ", "/proc/net/tcp", "/proc/net/tcp6")[0] == 0)
+    # That first check reads the CA's key, whoever asks; the next one is six hours later.
+    schedule.wait_for("n1 has checked its certificates", 60,
+                      lambda: n1.ctl("node", "list")[1]["nodes"][0]["certificates"])
     return n1.run("cat", "/run/keys/ca.pem")[1]
 
 
