@@ -17,6 +17,9 @@ say "the packages of this tree, and of the commit before"
 (cd "$BUILD_DIR" && "$PACKAGE" --build "$W/new") || fail "no package of this tree"
 if [[ $(parts) == *upgrade* ]] && git -C "$LAB_DIR" rev-parse --verify --quiet "${BEFORE:-HEAD^}" > /dev/null; then
 	(cd "$BUILD_DIR" && "$PACKAGE" --build "$W/old" "${BEFORE:-HEAD^}") || fail "no package of the commit before"
+	# Its version is that of debian/changelog. Before a release that is already 0.N, which apt prefers to this tree's 0.N~TIME.
+	dpkg-deb --raw-extract "$W"/old/holdfast_*.deb "$W/unpacked" && sed -i 's/^Version: .*/&~0/' "$W/unpacked/DEBIAN/control" &&
+		dpkg-deb -Znone --build "$W/unpacked" "$W"/old/holdfast_*.deb > /dev/null || fail "the older package's version"
 else
 	cp -r "$W/new" "$W/old"
 fi
