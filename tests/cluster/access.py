@@ -145,7 +145,7 @@ def prepare(world):
         "grep", "-q", ":1CEB ", "/proc/net/tcp", "/proc/net/tcp6")[0] == 0)
     # That first check reads the CA's key, whoever asks; the next one is six hours later.
     schedule.wait_for("n1 has checked its certificates", 60,
-                      lambda: n1.ctl("node", "list")[1]["nodes"][0]["certificates"])
+                      lambda: n1.ctl("node", "list")[1]["nodes"][0]["certificates"] is not None)
     return n1.run("cat", "/run/keys/ca.pem")[1]
 
 
