@@ -45,6 +45,7 @@ void cd_effect_vm_start(struct cd_effect *fx)
 		cd_effect_done(fx);
 		return;
 	}
+	fx->lease.boots = true;
 	if (!cd_effect_vmm_clear(fx) || !cd_effect_vmm_check(fx) || !layers_known(fx) || !cd_effect_vmm_lease(fx, false) ||
 	    (fx->effect.term && cd_memory_wake(fx)))
 		return;

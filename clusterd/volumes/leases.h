@@ -58,6 +58,7 @@ struct cd_lease {
 	uint16_t slot;
 	_Atomic core_nodes lapsed; /* core_leases_lapsed(), as the log says now: these may be broken */
 	uint8_t use;	 /* enum cd_leases_use */
+	bool boots;	 /* no guest waits for the lease */
 };
 
 #define CD_LEASE_ARG_MAX 256u

@@ -29,6 +29,7 @@
 #include <sys/sysmacros.h>
 #include <unistd.h>
 
+#include "clusterd/core/timing.h"
 #include "clusterd/system/clock.h"
 #include "clusterd/system/exec.h"
 #include "clusterd/system/paths.h"
@@ -470,15 +471,26 @@ static bool keeper_find(const char *volume, struct cd_leases *ret)
 	return found;
 }
 
-/* The same when it has settled, or after the time that a join takes. */
-static bool keeper_settled(const char *volume, const atomic_bool *cancelled, struct cd_leases *ret)
+/*
+ * If the node's host id was last used under another host name, sanlock first waits until that host must be dead.  A boot outlasts this
+ * wait, because each failure counts towards the VM's failover limit.  A migration or a restore has a better way out than to wait.
+ */
+static uint64_t join_ms(const struct cd_lease *lease, const struct cd_leases *keeper)
+{
+	const uint64_t io_ms = 1000ull * keeper->want.io_timeout_s;
+
+	return 3 * io_ms + (lease->boots && strcmp(keeper->text, IS_JOINING) == 0 ? 8 * io_ms + CORE_WATCHDOG_MS : 0);
+}
+
+/* keeper_find() when the keeper has settled, or after the time that a join takes. */
+static bool keeper_settled(const struct cd_lease *lease, const atomic_bool *cancelled, struct cd_leases *ret)
 {
 	uint64_t begin = cd_now_ms(), most_ms = ASK_MS;
 	bool found;
 
-	while (!(found = keeper_find(volume, ret)) || ret->state == JOINING) {
+	while (!(found = keeper_find(lease->volume, ret)) || ret->state == JOINING) {
 		if (found)
-			most_ms = ASK_MS + 3000u * ret->want.io_timeout_s;
+			most_ms = ASK_MS + join_ms(lease, ret);
 		if ((cancelled && atomic_load(cancelled)) || cd_now_ms() - begin > most_ms)
 			break;
 		poll(NULL, 0, POLL_MS);
@@ -514,7 +526,7 @@ static int lease_find(const struct cd_lease *lease, const atomic_bool *cancelled
 
 	if (!lease->volume[0] || lease->use == CD_LEASES_OFF)
 		return 0;
-	if (!keeper_settled(lease->volume, cancelled, keeper)) {
+	if (!keeper_settled(lease, cancelled, keeper)) {
 		snprintf(error, cap_bytes, "this node has not joined the lockspace of volume %s yet", lease->volume);
 		return -EAGAIN;
 	}

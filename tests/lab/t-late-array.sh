@@ -3,6 +3,7 @@
 # lab: own tiny
 # lab-long: 6 minutes
 # A node with systemd and Debian's open-iscsi boots before its array, whose portals return one after the other. No command is needed.
+# sanlock ran before the installation, under a random host name, so the join after the power cut takes two minutes.
 # LATE_S keeps the array away for so many seconds after the warning.
 . "$(dirname "$0")/lib.sh"
 . "$LAB_DIR/cluster.sh"
