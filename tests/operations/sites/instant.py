@@ -84,8 +84,10 @@ def backed_up(c, name, repository=False, disks="raw,size=31M"):
 
 
 def restored(original, options):
+    """On vol1, although a copy would go to the emptier volume that an earlier check has added."""
     name = original.g.name
-    original.c.do(MAIN, f"vm restore {name} --target {name} --instant {options}")
+    original.c.do(MAIN, f"vm restore {name} --target {name} --instant {options}"
+                  + " --volume vol1" * ("--as" in options))
     return Model(Existing(original.c, "copy" if "--as" in options else name), original.stamps)
 
 
