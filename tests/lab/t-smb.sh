@@ -13,9 +13,16 @@ packages_add "samba samba-vfs-modules ctdb" n2 n3
 packages_add "samba samba-vfs-modules ctdb smbclient samba-testsuite" n1
 TOKEN_MS=10000 cluster_make n1 n2 n3
 volume_make
+# n2's first smbd exits, as one does that loses the race in smbd_claim_version() of Samba's source3/smbd/server.c.
+on n2 sh -ec 'mkdir /usr/sbin/real; mv /usr/sbin/smbd /usr/sbin/real/; cat > /usr/sbin/smbd; chmod +x /usr/sbin/smbd' << 'END' || fail "n2's smbd"
+#!/bin/sh
+[ "$1" != --foreground ] || ! mkdir /run/lost-the-race 2> /dev/null || exit 1
+exec /usr/sbin/real/smbd "$@"
+END
 ADD=(resource add smb --agent ocf:holdfast:smb --param shares=data:vol1/data --every 60s)
 refused_as "EINVAL INVALID:*--on-all-nodes" n1 "${ADD[@]}"
 ctl n1 --timeout 400 "${ADD[@]}" --on-all-nodes || fail "resource add: $(on n1 tail /run/holdfast-smb/ctdbd.log /var/log/samba/log.smbd)"
+on n2 test -d /run/lost-the-race || fail "n2's first smbd has not exited"
 on n1 sh -c 'clusterctl config export > /tmp/config && clusterctl config import /tmp/config' || fail "config import"
 on n2 sh -c 'printf "secret\nsecret\n" | smbpasswd -s -a root' || fail smbpasswd
 smb n3 'put /etc/passwd file' || fail put
