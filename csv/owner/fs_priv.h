@@ -22,5 +22,7 @@ struct csv_fs_file {
 
 /* An fd of the inode. */
 int csv_fs_fd(struct csv_fs *fs, struct csv_fh fh, int flags);
+/* fremovexattr() that also works on a full volume.  0 or -errno. */
+int csv_fs_attribute_remove(int fd, const char *name);
 
 #endif

@@ -378,9 +378,12 @@ int csv_fs_record_get(struct csv_fs_file *file, struct csv_xrecord *ret_record)
 
 int csv_fs_edited(struct csv_fs_file *file)
 {
+	int rc;
+
 	if (fgetxattr(file->buffered, CL_TRACK_UNEDITED, NULL, 0) < 0 && (errno == ENODATA || errno == EOPNOTSUPP))
 		return 0;
-	return fremovexattr(file->buffered, CL_TRACK_UNEDITED) && errno != ENODATA ? -errno : 0;
+	rc = csv_fs_attribute_remove(file->buffered, CL_TRACK_UNEDITED);
+	return rc == -ENODATA ? 0 : rc;
 }
 
 int csv_fs_record_set(struct csv_fs_file *file, const struct csv_xrecord *record)

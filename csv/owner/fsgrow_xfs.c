@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* The owner's ioctls on XFS: growth, discard of free space, and lookup by inode number. */
+/* The owner's ioctls on XFS: growth, discard of free space, lookup by inode number, and the reserve pool. */
 #include "csv/owner/fs_priv.h"
 
 #include "common/cl_cleanup.h"
@@ -7,8 +7,12 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <linux/fs.h>
+#include <pthread.h>
 #include <sys/ioctl.h>
+#include <sys/xattr.h>
 #include <xfs/xfs.h>
+
+#define LOAN_BLOCKS 256u /* far more than the removal of an attribute reserves */
 
 int csv_fs_expand(struct csv_fs *fs)
 {
@@ -50,4 +54,29 @@ int csv_fs_find(struct csv_fs *fs, uint64_t ino, struct csv_attr *ret_attr)
 	if (ioctl(fs->root, XFS_IOC_FSBULKSTAT_SINGLE, &request))
 		return errno == EINVAL || errno == ENOENT ? -ESTALE : -errno;
 	return csv_fs_getattr(fs, (struct csv_fh){.ino = ino, .gen = found.bs_gen}, ret_attr);
+}
+
+/*
+ * XFS reserves blocks to remove an attribute, and takes them from its reserve pool only for root's
+ * namespaces.  So on a full volume the pool lends some.  If another writer takes them meanwhile,
+ * the next blocks that are freed refill the pool, and half of the pool is never lent.
+ */
+int csv_fs_attribute_remove(int fd, const char *name)
+{
+	static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
+	struct xfs_fsop_resblks pool, smaller = { 0 };
+	int rc = fremovexattr(fd, name) ? -errno : 0;
+
+	if (rc != -ENOSPC)
+		return rc;
+	pthread_mutex_lock(&lock);
+	if (!ioctl(fd, XFS_IOC_GET_RESBLKS, &pool) && pool.resblks_avail > pool.resblks / 2 + LOAN_BLOCKS) {
+		smaller.resblks = pool.resblks_avail - LOAN_BLOCKS;
+		if (!ioctl(fd, XFS_IOC_SET_RESBLKS, &smaller)) {
+			rc = fremovexattr(fd, name) ? -errno : 0;
+			(void)ioctl(fd, XFS_IOC_SET_RESBLKS, &pool); /* ENOSPC: set, but not yet refilled */
+		}
+	}
+	pthread_mutex_unlock(&lock);
+	return rc;
 }
