@@ -16,7 +16,9 @@ LAB = catalog.LAB / "lab"
 SKIPPED, ENDED = 77, 124
 REFERENCE_S = 0.045  # of the job in slowness(), on an idle 2 GHz Xeon
 NODE_SAYS = ("clusterctl status --timeout 10; clusterctl quorum status --timeout 10; "
-             "tail -n 500 /var/log/clusterd.log; dmesg | tail -n 50")
+             "tail -n 500 /var/log/clusterd.log || journalctl --no-pager -n 500; ip -s link; "
+             "tail -n 50 /run/holdfast/vm/*/vmm.log /run/holdfast/vm/*/serial.log; "
+             "dmesg | tail -n 50")
 interrupted = threading.Event()
 
 
