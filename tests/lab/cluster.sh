@@ -313,6 +313,9 @@ guests_push() {  # guests_push NODE...
 volume_make() {  # vol1 on the first LUN
 	ctl n1 volume add vol1 --lun "$(ctl n1 lun list --json | jq -r '[.luns[].id] | min')" || fail "volume add"
 }
+witness_disk_set() {  # on the last LUN
+	ctl n1 witness set disk "$(ctl n1 lun list --json | jq -r '[.luns[].id] | max')" || fail "witness set"
+}
 
 # cluster_with_volume NODE...: the programs of this build, a cluster, vol1, and the guest. With "cluster" in its "# lab:" line
 # a test calls this before it changes a node: the first such test saves a snapshot here, and the others begin with that.

@@ -15,7 +15,7 @@ finish() {
 	rm -rf "$W"
 }
 trap finish EXIT
-ctl n1 witness set disk "$(ctl n1 lun list --json | jq -r '[.luns[].id] | max')" || fail "witness set"
+witness_disk_set
 STAMPER_APPEND="console=ttyS0 quiet hf.idle=1"
 stamper_create one 10.77.3.68 --managed-by pacemaker
 stamper_create two 10.77.3.69 --managed-by pacemaker

@@ -84,7 +84,7 @@ takeover() {
 	must vm nic set p 1 "lan,vlan=1,trunk=5,guards=all,ip=$GUEST+10.77.5.2"
 	guest 'vconfig add eth0 5; ip addr add 10.77.5.2/24 dev eth0.5; ip addr add 10.77.5.3/24 dev eth0.5; ip link set eth0.5 up'
 	emulation_allow
-	must witness set disk "$(ctl n1 lun list --json | jq -r '[.luns[].id] | max')" # or the quorum needs the standby's node
+	witness_disk_set # or the quorum needs the standby's node
 	must vm set p --fault-tolerance on
 	protected
 	wait_for 60 "the standby's node reaches the primary on a VLAN" on n2 ping -c 1 10.77.5.2

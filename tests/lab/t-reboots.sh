@@ -92,7 +92,7 @@ setup() {
 	guests_push n1 n2
 	TOKEN_MS=${TOKEN_MS:-10000} cluster_make n1 n2
 	volume_make
-	ctl n1 witness set disk "$(ctl n1 lun list --json | jq -r '[.luns[].id] | max')" || fail "witness set"
+	witness_disk_set
 	for node in n1 n2; do
 		ctl n1 fence device add bmc-$node --agent fence_lab --node $node --parameter ip="$(bmc_address $node)" || fail "fence device add"
 	done

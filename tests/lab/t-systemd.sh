@@ -10,7 +10,7 @@
 . "$LAB_DIR/cluster.sh"
 guests_need
 H=/var/lib/hftest GUEST=10.77.3.60
-trap '[ $? != 0 ] || "$LAB" down; rm -rf "$W"' EXIT # after a failure, tests/run first asks the machines
+trap '"$LAB" down; rm -rf "$W"' EXIT
 PACKAGE=$LAB_DIR/../package/package.sh
 
 say "the packages of this tree, and of the commit before"

@@ -1,7 +1,6 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """Executes one run: its lab, its time limit and its log. No process or lab outlives the run."""
 import contextlib
-import json
 import os
 import signal
 import statistics
@@ -15,10 +14,6 @@ from suite import catalog
 LAB = catalog.LAB / "lab"
 SKIPPED, ENDED = 77, 124
 REFERENCE_S = 0.045  # of the job in slowness(), on an idle 2 GHz Xeon
-NODE_SAYS = ("clusterctl status --timeout 10; clusterctl quorum status --timeout 10; "
-             "tail -n 500 /var/log/clusterd.log || journalctl --no-pager -n 500; ip -s link; "
-             "tail -n 50 /run/holdfast/vm/*/vmm.log /run/holdfast/vm/*/serial.log; "
-             "dmesg | tail -n 50")
 interrupted = threading.Event()
 
 
@@ -52,18 +47,6 @@ def lab_options(needs, virtual):
     return options + ["--snapshot", "cluster" + os.getenv("TOKEN_MS", "")] * ("cluster" in needs)
 
 
-def machines_say(log, env):
-    """Saves each machine's view beside the log. After the lab's end nobody can ask them."""
-    status = subprocess.run([LAB, "status", "--json"], env=env, capture_output=True, check=False)
-    files = f"{env.get('LAB_CACHE', catalog.TOP / 'build/lab')}/run/{env['LAB_NAME']}"
-    for machine in json.loads(status.stdout or "{}").get("machines", ()):
-        name = machine["name"]
-        with open(f"{log.name.removesuffix('.log')}-{name}.log", "w") as said:
-            ask = [LAB, "exec", name, "--", "sh", "-c", NODE_SAYS]
-            tail = ["tail", "-n60", f"{files}/{name}/console.log", f"{files}/{name}/qemu.log"]
-            call(ask if machine["state"] == "running" else tail, 60, said, env)
-
-
 def lab_test(run, limit_s, log, env):
     virtual = "namespaces" not in run.needs or env.get("LAB_NODES") == "virtual"
     if virtual and "namespaces" in run.needs:
@@ -72,11 +55,13 @@ def lab_test(run, limit_s, log, env):
     if "own" not in run.needs and call([LAB, "up", *options], 900, log, env):
         print("FAIL: the lab does not come up", file=log, flush=True)
         return 1
-    status = call([run.file], limit_s, log, env | {"LAB_PART": run.part})
+    # A test with a lab of its own ends that lab, too. So whoever ends a lab saves the evidence.
+    saving = env | {"LAB_EVIDENCE": log.name.removesuffix(".log")}
+    status = call([run.file], limit_s, log, saving | {"LAB_PART": run.part})
     if status == 0 and "record" in run.needs:
         status = call([LAB, "judge", "--plant"], limit_s, log, env)
     if status not in (0, SKIPPED) and not interrupted.is_set():
-        machines_say(log, env)
+        call([LAB, "down"], 300, log, saving)
     return status
 
 

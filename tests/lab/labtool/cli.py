@@ -3,6 +3,7 @@
 import argparse
 import base64
 import concurrent.futures
+import contextlib
 import json
 import os
 import select
@@ -14,7 +15,8 @@ import termios
 import time
 import tty
 
-from . import accel, forward, layer, net, offline, qemu, rack, record, shell, snapshot, tsc
+from . import (accel, evidence, forward, layer, net, offline, qemu, rack, record, shell, snapshot,
+               tsc)
 from . import root as roottree
 from .config import (HERE, IQN, MAX_LUNS, MAX_NODES, NETS, SOURCE, SWITCHES, Lab, LabError, address,
                      check_machine, lun_id, lun_serial, machines, run, say, wait_until)
@@ -198,6 +200,9 @@ def cmd_save(lab, _args):
 
 def cmd_down(lab, _args):
     need_root()
+    if prefix := os.environ.get("LAB_EVIDENCE"):
+        with contextlib.suppress(LabError):  # the lab is not up
+            evidence.save(lab, machines(lab.load()), prefix)
     with lab.lock():
         rack.down(lab)
         for machine in qemu.find_all(lab):
