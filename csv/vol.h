@@ -9,7 +9,7 @@
  *   vol->access        one order of redirect.c at a time; or vol->switching, one switch of the disks
  *   vol->admin         one own, release or detach at a time; down does not wait
  *   inode->open_lock   one OPEN or CLOSE of a file at a time; or inode->locking, one lock request
- *                      or stream.reserving, one RESERVE; then inode->stamping, one change of its time
+ *                      or stream.reserving, one RESERVE or any WRITEs; then inode->stamping, one change of its time
  *   vol->owner_lock    write: the owner role begins or ends; read: a call of csv_owner_*()
  *   inode->io          write: the file's layout changes; read: direct I/O is in flight
  *   disk->dm           one change of a disk's device at a time

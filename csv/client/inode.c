@@ -81,7 +81,7 @@ struct csv_inode *csv_inode_get(struct csv_vol *v, struct csv_fh fh, uint64_t lo
 			pthread_mutex_init(&n->open_lock, NULL);
 			pthread_mutex_init(&n->locking, NULL);
 			pthread_mutex_init(&n->stamping, NULL);
-			pthread_mutex_init(&n->stream.reserving, NULL);
+			n->stream.reserving = (pthread_rwlock_t)PTHREAD_RWLOCK_WRITER_NONRECURSIVE_INITIALIZER_NP;
 			csv_fairlock_init(&n->io);
 			n->next = *bucket_of(v, fh);
 			*bucket_of(v, fh) = n;
@@ -100,7 +100,7 @@ static void inode_free(struct csv_inode *n)
 	pthread_mutex_destroy(&n->open_lock);
 	pthread_mutex_destroy(&n->locking);
 	pthread_mutex_destroy(&n->stamping);
-	pthread_mutex_destroy(&n->stream.reserving);
+	pthread_rwlock_destroy(&n->stream.reserving);
 	pthread_rwlock_destroy(&n->io);
 	free(n);
 }
@@ -643,6 +643,7 @@ static ssize_t part_write(struct csv_vol *v, struct csv_inode *n, struct csv_wri
 	ssize_t done = csv_stream_write(v, n, &w);
 
 	if (!done) {
+		csv_stream_missed(v, n, w.off);
 		done = csv_stream_flush(v, n, w.off, w.len);
 		if (done)
 			return done;
@@ -659,7 +660,10 @@ static ssize_t part_write(struct csv_vol *v, struct csv_inode *n, struct csv_wri
 		 */
 		return -EIO;
 	}
-	return owner_write(v, n, &w);
+	csv_stream_bypass_begin(v, n, w.off);
+	done = owner_write(v, n, &w);
+	csv_stream_bypass_end(n);
+	return done;
 }
 
 ssize_t csv_inode_write(struct csv_vol *v, struct csv_inode *n, const struct csv_write *w)

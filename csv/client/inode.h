@@ -26,13 +26,19 @@ static inline uint64_t csv_id_of(struct csv_fh fh)
 
 /* See stream.h. */
 struct csv_stream {
-	pthread_mutex_t reserving;
+	pthread_rwlock_t reserving; /* shared by the writes through the owner */
 	struct csv_batch *batch; /* under inode->io; with a read lock, its contents under vol->lock */
 	bool sealed;
 	_Atomic uint64_t since_ms; /* 0: no batch */
 	atomic_int error;	   /* a commit has failed: so does all I/O, until the last close */
 	/* Under vol->lock: the end of the last write; bytes without a window, and how many are due. */
 	uint64_t next_off, credit_bytes, backoff_bytes;
+	/* Also: the last window's start, whether a late write came, and small batches excused for that. */
+	uint64_t window_off;
+	bool overtaken;
+	unsigned pardons;
+	bool awaited; /* writers wait for `reserving`, the lowest with this offset */
+	uint64_t awaited_off;
 };
 
 struct csv_inode {

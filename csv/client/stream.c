@@ -21,6 +21,8 @@
 #define START_BYTES  (512u << 10) /* a smaller file goes through the owner */
 #define WORTH_BYTES  (4u << 20)	  /* a smaller batch costs more than it saves */
 #define BACKOFF_MAX  (256u << 20)
+#define LATE_BYTES   (16u << 20) /* parallel writers overtake each other by at most so much */
+#define PARDONS_MAX  4u
 
 static int step_write(struct csv_vol *v, const struct csv_batch *b,
 		      const struct csv_batch_step *step, const void *data)
@@ -70,6 +72,38 @@ ssize_t csv_stream_write(struct csv_vol *v, struct csv_inode *n, const struct cs
 	return taken && !rc ? (ssize_t)step.take : rc;
 }
 
+/*
+ * A write just before the last window's start was overtaken by the write that opened the window.
+ * It goes through the owner and so ends the window, which says nothing against the next one.
+ */
+static bool is_late(struct csv_vol *v, struct csv_stream *s, uint64_t off)
+{
+	bool late;
+
+	pthread_mutex_lock(&v->lock);
+	late = off < s->window_off && s->window_off - off <= LATE_BYTES;
+	s->overtaken |= late;
+	pthread_mutex_unlock(&v->lock);
+	return late;
+}
+
+void csv_stream_missed(struct csv_vol *v, struct csv_inode *n, uint64_t off)
+{
+	if (n->stream.since_ms)
+		(void)is_late(v, &n->stream, off);
+}
+
+void csv_stream_bypass_begin(struct csv_vol *v, struct csv_inode *n, uint64_t off)
+{
+	pthread_rwlock_rdlock(&n->stream.reserving);
+	csv_stream_missed(v, n, off); /* a window may have opened meanwhile */
+}
+
+void csv_stream_bypass_end(struct csv_inode *n)
+{
+	pthread_rwlock_unlock(&n->stream.reserving);
+}
+
 bool csv_stream_wanted(struct csv_vol *v, struct csv_inode *n, const struct csv_write *w)
 {
 	struct csv_stream *s = &n->stream;
@@ -117,7 +151,9 @@ static void batch_answered(struct csv_vol *v, struct csv_inode *n, int status)
 	}
 	pthread_mutex_lock(&v->lock);
 	if (bytes >= WORTH_BYTES)
-		s->backoff_bytes = 0;
+		s->backoff_bytes = s->pardons = 0;
+	else if (s->overtaken && s->pardons < PARDONS_MAX)
+		s->pardons++;
 	else if (!csv_stream_due(n))
 		backoff(s);
 	pthread_mutex_unlock(&v->lock);
@@ -201,7 +237,8 @@ static void window_get(struct csv_vol *v, struct csv_inode *n, uint64_t off)
 	/* As for a layout, a reply that a recall or an owner change has overtaken is void. */
 	if (valid && r.seq > n->recall_seq && link == v->link && csv_state_direct(&v->state)) {
 		s->batch = b;
-		s->sealed = false;
+		s->sealed = s->overtaken = false;
+		s->window_off = off;
 		s->since_ms = cl_now_ms();
 		v->writes_seen = true;
 		if (off > n->size_hint)
@@ -214,10 +251,36 @@ static void window_get(struct csv_vol *v, struct csv_inode *n, uint64_t off)
 	pthread_rwlock_unlock(&n->io);
 }
 
+/*
+ * Takes stream.reserving. The writers that wait for it wake in any order, so this returns the
+ * lowest of their offsets: a window from there leaves none of them late.
+ */
+static uint64_t turn_take(struct csv_vol *v, struct csv_stream *s, uint64_t off)
+{
+	pthread_mutex_lock(&v->lock);
+	if (!s->awaited || off < s->awaited_off)
+		s->awaited_off = off;
+	s->awaited = true;
+	pthread_mutex_unlock(&v->lock);
+
+	pthread_rwlock_wrlock(&s->reserving);
+	pthread_mutex_lock(&v->lock);
+	if (s->awaited && s->awaited_off < off && off - s->awaited_off <= LATE_BYTES)
+		off = s->awaited_off;
+	s->awaited = false;
+	pthread_mutex_unlock(&v->lock);
+	return off;
+}
+
 void csv_stream_reserve(struct csv_vol *v, struct csv_inode *n, uint64_t off)
 {
-	pthread_mutex_lock(&n->stream.reserving);
-	if (!window_overlaps(n, off, 1, true) && !csv_stream_flush(v, n, 0, UINT64_MAX))
-		window_get(v, n, off);
-	pthread_mutex_unlock(&n->stream.reserving);
+	uint64_t start;
+
+	if (is_late(v, &n->stream, off))
+		return;
+	start = turn_take(v, &n->stream, off);
+	if (!window_overlaps(n, off, 1, true) && !is_late(v, &n->stream, off) &&
+	    !csv_stream_flush(v, n, 0, UINT64_MAX))
+		window_get(v, n, start);
+	pthread_rwlock_unlock(&n->stream.reserving);
 }

@@ -18,6 +18,14 @@ ssize_t csv_stream_write(struct csv_vol *v, struct csv_inode *n, const struct cs
 bool csv_stream_wanted(struct csv_vol *v, struct csv_inode *n, const struct csv_write *w);
 /* Commits the batch, and tries to open one at off, which starts a block. */
 void csv_stream_reserve(struct csv_vol *v, struct csv_inode *n, uint64_t off);
+/* The open batch has not taken a write at off. */
+void csv_stream_missed(struct csv_vol *v, struct csv_inode *n, uint64_t off);
+/*
+ * Around a write through the owner. That write recalls the node's own window, so a reservation
+ * waits for it: otherwise parallel writers would void each other's windows for ever.
+ */
+void csv_stream_bypass_begin(struct csv_vol *v, struct csv_inode *n, uint64_t off);
+void csv_stream_bypass_end(struct csv_inode *n);
 
 /*
  * Seals and commits the batch, if there is one. -errno: the owner was not reached, and the batch

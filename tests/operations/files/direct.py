@@ -44,6 +44,23 @@ def new_file(d):
     writer.do("unlink('f'), unlink('g')")
 
 
+def overtaking_writers(d):
+    """After some small windows, four threads that overtake each other soon write directly again."""
+    writer, reader = d.start(1, 2)
+    writer.do("put := lambda k: fill(g, k << 20, 1 << 20, b'o', 0)")
+    redirected = []
+    for _ in range(6):
+        with traffic(d, 1) as grown:
+            writer.do("g := rw('g'), rest := iter(range(6, 64)), [put(k) for k in (1, 0, 3, 2)]")
+            writer.do("[(put(k), fstat(g)) for k in (4, 5)]")  # each fstat ends a window
+            writer.do("in_threads(4, lambda _: [put(k) for k in rest]), close(g)")
+        redirected.append(grown["redirected_bytes"] // MIB)
+        reader.gives("runs(g := rw('g'))", [(b"o", 64 * MIB)])
+        reader.do("close(g), unlink('g')")
+    print(f"  MiB of 64 through the owner: {redirected}")
+    assert sum(redirected) < 64, redirected
+
+
 def unaligned_buffers(d):
     """O_DIRECT from aligned and unaligned buffers: into a window, a layout, and to the owner."""
     writer, reader = d.start(1, 2)
@@ -245,5 +262,6 @@ def writer_crash(d):
     d.settle()
 
 
-TESTS = new_file, unaligned_buffers, large_writes, cached_names, kept_lease, uncommitted
+TESTS = (new_file, overtaking_writers, unaligned_buffers, large_writes, cached_names, kept_lease,
+         uncommitted)
 LONG = random_writes, copies, busy_streams, writer_crash
