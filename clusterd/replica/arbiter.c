@@ -115,8 +115,12 @@ void replica_arbiter_step(struct replica *r)
 		a->open_ms = r->now_ms + OPEN_AGAIN_MS;
 		a->state = REPLICA_ARBITER_OPENING;
 		ask(r, REPLICA_ARBITER_CONNECT);
-	} else if (log_is_open(&r->log) && r->log.sync_leader == r->self && r->log.witness.needed) {
-		claim(r); /* a member stands still */
+	} else if (log_is_open(&r->log) && r->log.sync_leader == r->self && replica_beat_member_stalls(r)) {
+		claim(r);
+	} else if (log_is_open(&r->log) && a->state == REPLICA_ARBITER_CLAIMED && !r->log.witness.needed &&
+		   !CORE_MUTANT(1714)) {
+		/* qnetd would keep the claim, and might grant it at the next failure though this node has no storage by then. */
+		session_lost(r);
 	}
 }
 

@@ -44,6 +44,11 @@
 #define THAW_BEAT_MS	200u
 #define PROOF_OLD_MS	3000u /* three beats: a member that stands still is in the configuration for long */
 /*
+ * A proof can be two beats old when a fault begins.  If the fault took this node's LUNs too, replica_storage_lost() knows by now.
+ * qnetd waits about as long for a silent session, so an earlier claim would gain nothing.
+ */
+#define STALLS_MS 4500u
+/*
  * The witness has not heard us for so long: somebody else may have it.  That one begins to count the takeover after that, so
  * freeze_kill_ms from here is as soon as after a loss that corosync tells.
  */
@@ -94,6 +99,12 @@ static uint32_t beat_every_ms(const struct replica *r)
 	/* Frozen VMs wait for the first answer. */
 	if (r->lapsed && replica_beat_is_due(r))
 		return THAW_BEAT_MS;
+	/*
+	 * Nothing has renewed the leases while corosync looked for a lost node, and CORE_LEASE_FOR() leaves no time to wait for
+	 * the next regular beat.  One beat is too few: a peer whose log opens later ignores it.
+	 */
+	if (r->beat_epoch && r->now_ms - r->beat_epoch_ms < CORE_OPEN_MS && !CORE_MUTANT(1713))
+		return THAW_BEAT_MS;
 	return CORE_BEAT_OF(CORE_LEASE_MS(&r->st.timing));
 }
 
@@ -110,6 +121,10 @@ static void beat(struct replica *r)
 
 void replica_beat_timer(struct replica *r)
 {
+	if (log_is_open(&r->log) && r->beat_epoch != r->log.epoch) {
+		r->beat_epoch = r->log.epoch;
+		r->beat_epoch_ms = r->now_ms;
+	}
 	if (r->members && (!r->beat_ms || r->now_ms - r->beat_ms >= beat_every_ms(r)))
 		beat(r);
 }
@@ -206,6 +221,15 @@ uint64_t replica_beat_nodes_proof_ms(const struct replica *r)
 bool replica_beat_needs_witness(const struct replica *r)
 {
 	return r->now_ms - proof_of(r, CL_NODES_MAX) >= PROOF_OLD_MS;
+}
+
+/* A member that has just helped to open the log has had no time to answer. */
+bool replica_beat_member_stalls(const struct replica *r)
+{
+	const bool had_time = r->beat_epoch == r->log.epoch && r->now_ms - r->beat_epoch_ms >= STALLS_MS;
+
+	return r->now_ms - proof_of(r, CL_NODES_MAX) >= (CORE_MUTANT(1716) ? PROOF_OLD_MS : STALLS_MS) &&
+	       (had_time || CORE_MUTANT(1715));
 }
 
 /* If the node that spoke for it is gone, the witness may be with that one. */

@@ -226,6 +226,7 @@ struct replica {
 	/* beat.c */
 	core_nodes present; /* members whose clusterd speaks */
 	uint64_t beat_ms, beat_number;
+	uint64_t beat_epoch, beat_epoch_ms; /* the log's last open epoch, and when it opened here */
 	struct replica_beat beats[REPLICA_BEATS_MAX];
 	uint64_t heard[CL_NODES_MAX + 1];	/* number of each one's last beat */
 	uint64_t heard_ms[CL_NODES_MAX + 1];	/* when any message of it came */

@@ -138,5 +138,6 @@ void replica_beat_witness(struct replica *r, const uint64_t heard[CL_NODES_MAX +
 uint64_t replica_beat_nodes_proof_ms(const struct replica *r);
 /* True if the nodes' answers alone are no fresh proof. */
 bool replica_beat_needs_witness(const struct replica *r);
+bool replica_beat_member_stalls(const struct replica *r);
 
 #endif

@@ -145,8 +145,22 @@ static int missing(const char *path)
 	return 0;
 }
 
+/* Whether the trace has the text of a `never` line; sim.why then says which. */
+static bool forbidden_came(void)
+{
+	for (uint32_t i = 0; i < sim.plan.expect_count; i++)
+		if (sim.plan.expect[i].never && sim.expect_met[i]) {
+			snprintf(sim.why, sizeof(sim.why), "never %s", sim.plan.expect[i].text);
+			return true;
+		}
+	return false;
+}
+
+/* By the invariant that the `mutant` line names, or by a `never` line. */
 static bool caught_as_named(void)
 {
+	if (strcmp(sim.plan.caught, "never") == 0)
+		return !sim.failed && forbidden_came();
 	return sim.failed && strncmp(sim.why, sim.plan.caught, strlen(sim.plan.caught)) == 0;
 }
 
@@ -169,7 +183,7 @@ bool sim_scenario_catches(const char *path)
 			continue;
 		memcpy(why, sim.why, sizeof(why));
 		sim_mutant_set(0);
-		if (!sim_run())
+		if (!sim_run() || caught_as_named())
 			why[0] = 0;
 		else if (i)
 			printf("%s: seed=%llu misses planted bug %d, seed=%llu catches it\n", path, (unsigned long long)own,

@@ -172,6 +172,9 @@ static bool only_adapter_fails(uint8_t node)
 		paths += step->act == PLAN_PATHS;
 		links += step->act == PLAN_ISOLATE;
 	}
+	/* No plan cuts the path to the spare volume (spare.c). */
+	if (sim.volume_count == 1 && sim.formatted[1])
+		return false;
 	return paths == sim.volume_count && links == 1 && sim.plan.count == paths + links;
 }
 
