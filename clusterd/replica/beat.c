@@ -103,7 +103,7 @@ static uint32_t beat_every_ms(const struct replica *r)
 	 * Nothing has renewed the leases while corosync looked for a lost node, and CORE_LEASE_FOR() leaves no time to wait for
 	 * the next regular beat.  One beat is too few: a peer whose log opens later ignores it.
 	 */
-	if (r->beat_epoch && r->now_ms - r->beat_epoch_ms < CORE_OPEN_MS && !CORE_MUTANT(1713))
+	if (r->st.level >= CORE_LEVEL_R5 && r->beat_epoch && r->now_ms - r->beat_epoch_ms < CORE_OPEN_MS && !CORE_MUTANT(1713))
 		return THAW_BEAT_MS;
 	return CORE_BEAT_OF(CORE_LEASE_MS(&r->st.timing));
 }
