@@ -33,7 +33,8 @@ libcsvd_a_SOURCES = \
 	%D%/client/request_fuse.h %D%/client/locks_fuse.c %D%/client/xattr_fuse.c %D%/client/range_fuse.c \
 	%D%/client/halves.c %D%/client/halves.h \
 	%D%/client/cache.c %D%/client/cache.h %D%/client/lookup.c %D%/client/lookup.h %D%/writeback.c %D%/writeback.h \
-	%D%/client/stream.c %D%/client/stream.h %D%/client/stamp.c %D%/client/stamp.h %D%/client/carry.c %D%/client/carry.h \
+	%D%/client/data.c %D%/client/stream.c %D%/client/stream.h \
+	%D%/client/stamp.c %D%/client/stamp.h %D%/client/carry.c %D%/client/carry.h \
 	%D%/owner/ownerleases.c %D%/owner/ownerwindow.c %D%/owner/fswindow.c %D%/owner/fswindow.h \
 	%D%/client/locks.c %D%/client/locks.h %D%/client/held_locks.c %D%/client/held_locks.h \
 	%D%/owner/ownerlocks.c %D%/owner/ownerxattr.c %D%/owner/ownerrange.c %D%/owner/offload.c %D%/owner/offload.h %D%/owner/fsxattr.c %D%/rpc/xattr.h \

@@ -24,6 +24,8 @@ static inline uint64_t csv_id_of(struct csv_fh fh)
 	return ((uint64_t)fh.gen << CSV_ID_INODE_BITS | fh.ino) & ~CSV_ID_LOCAL;
 }
 
+#define CSV_LAYOUT_RETRY_MS 1000u /* between two requests for a layout */
+
 /* See stream.h. */
 struct csv_stream {
 	pthread_rwlock_t reserving; /* shared by the writes through the owner */

@@ -75,22 +75,23 @@ ssize_t csv_stream_write(struct csv_vol *v, struct csv_inode *n, const struct cs
 /*
  * A write just before the last window's start was overtaken by the write that opened the window.
  * It goes through the owner and so ends the window, which says nothing against the next one.
+ * Under vol->lock: notes such a write, and returns whether this is one.
  */
-static bool is_late(struct csv_vol *v, struct csv_stream *s, uint64_t off)
+static bool late_note(struct csv_stream *s, uint64_t off)
 {
-	bool late;
+	const bool late = off < s->window_off && s->window_off - off <= LATE_BYTES;
 
-	pthread_mutex_lock(&v->lock);
-	late = off < s->window_off && s->window_off - off <= LATE_BYTES;
 	s->overtaken |= late;
-	pthread_mutex_unlock(&v->lock);
 	return late;
 }
 
 void csv_stream_missed(struct csv_vol *v, struct csv_inode *n, uint64_t off)
 {
-	if (n->stream.since_ms)
-		(void)is_late(v, &n->stream, off);
+	if (!n->stream.since_ms)
+		return;
+	pthread_mutex_lock(&v->lock);
+	(void)late_note(&n->stream, off);
+	pthread_mutex_unlock(&v->lock);
 }
 
 void csv_stream_bypass_begin(struct csv_vol *v, struct csv_inode *n, uint64_t off)
@@ -252,35 +253,44 @@ static void window_get(struct csv_vol *v, struct csv_inode *n, uint64_t off)
 }
 
 /*
- * Takes stream.reserving. The writers that wait for it wake in any order, so this returns the
- * lowest of their offsets: a window from there leaves none of them late.
+ * Takes stream.reserving, unless the write at off is late, or becomes late while it waits. The
+ * writers that wait wake in any order, so *ret_start is the lowest of their offsets: a window from
+ * there leaves none of them late.
  */
-static uint64_t turn_take(struct csv_vol *v, struct csv_stream *s, uint64_t off)
+static bool turn_take(struct csv_vol *v, struct csv_stream *s, uint64_t off, uint64_t *ret_start)
 {
+	bool late;
+
 	pthread_mutex_lock(&v->lock);
-	if (!s->awaited || off < s->awaited_off)
+	late = late_note(s, off);
+	if (!late && (!s->awaited || off < s->awaited_off)) {
 		s->awaited_off = off;
-	s->awaited = true;
+		s->awaited = true;
+	}
 	pthread_mutex_unlock(&v->lock);
+	if (late)
+		return false;
 
 	pthread_rwlock_wrlock(&s->reserving);
 	pthread_mutex_lock(&v->lock);
+	*ret_start = off;
 	if (s->awaited && s->awaited_off < off && off - s->awaited_off <= LATE_BYTES)
-		off = s->awaited_off;
+		*ret_start = s->awaited_off;
 	s->awaited = false;
+	late = late_note(s, off);
 	pthread_mutex_unlock(&v->lock);
-	return off;
+	if (late)
+		pthread_rwlock_unlock(&s->reserving);
+	return !late;
 }
 
 void csv_stream_reserve(struct csv_vol *v, struct csv_inode *n, uint64_t off)
 {
 	uint64_t start;
 
-	if (is_late(v, &n->stream, off))
+	if (!turn_take(v, &n->stream, off, &start))
 		return;
-	start = turn_take(v, &n->stream, off);
-	if (!window_overlaps(n, off, 1, true) && !is_late(v, &n->stream, off) &&
-	    !csv_stream_flush(v, n, 0, UINT64_MAX))
+	if (!window_overlaps(n, off, 1, true) && !csv_stream_flush(v, n, 0, UINT64_MAX))
 		window_get(v, n, start);
 	pthread_rwlock_unlock(&n->stream.reserving);
 }
