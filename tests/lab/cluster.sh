@@ -149,7 +149,7 @@ deploy_build() {  # deploy_build NODE...: they run what was built, also after a 
 units_install() {  # units_install NODE...: the staged files on nodes with systemd, without a package
 	local node
 	for node in "$@"; do
-		tar -C "${LAB_STAGE:-$BUILD_DIR/lab/stage}" -c . | on "$node" tar -C / -x --no-overwrite-dir || fail "the installation"
+		tar -C "$INSTALLED" -c . | on "$node" tar -C / -x --no-overwrite-dir || fail "the installation"
 		on "$node" sh -c 'systemd-tmpfiles --create holdfast.conf && systemctl daemon-reload && systemctl start clusterd' || fail "clusterd"
 		wait_for 120 "clusterd runs on $node" on "$node" sh -c "$UNCONFIGURED"
 	done

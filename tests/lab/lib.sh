@@ -7,6 +7,7 @@ LAB_DIR=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
 LAB=$LAB_DIR/lab
 BUILD_DIR=${BUILD_DIR:-$(cd "$LAB_DIR/../.." && pwd)/build}
 export BUILD_DIR
+INSTALLED=${LAB_STAGE:-$BUILD_DIR/lab/stage} # the programs of this run
 
 lab() {
 	# Polls ask for the namespace: without a Python for each.
@@ -151,7 +152,7 @@ operations_run() {
 }
 # native_run PROGRAM: a program of tests/operations that runs the installed product on native nodes.
 native_run() {
-	operations_program "$1" "${LAB_STAGE:-lab/stage}" && return
+	operations_program "$1" "$INSTALLED" && return
 	[ $? != 77 ] || skip "native nodes need /dev/fuse and /dev/loop-control"
 	fail "see $BUILD_DIR/operations-logs"
 }

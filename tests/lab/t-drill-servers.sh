@@ -22,7 +22,7 @@ shape=trio NODES=(n1 n2 n3)
 site_make() {
 	local node
 	lab down
-	lab up --nodes 3 --luns 2 --lun-size 1G --memory 1G --init systemd --stage "${LAB_STAGE:-$BUILD_DIR/lab/stage}" || fail "lab up"
+	lab up --nodes 3 --luns 2 --lun-size 1G --memory 1G --init systemd --stage "$INSTALLED" || fail "lab up"
 	bmc_need
 	for node in "${NODES[@]}"; do bmc_start "$node" "$W"; done
 	(cd "$BUILD_DIR" && "$LAB_DIR/../package/package.sh" --pack "$W/package") || fail "no package"

@@ -5,4 +5,4 @@
 # File locks, extended attributes, mappings and thin disks (tests/operations/filesystem.py) on lab
 # nodes, with Debian's kernel and real fencing.
 . "$(dirname "$0")/lib.sh"
-operations_run filesystem.py "${LAB_STAGE:-lab/stage}" --lab
+operations_run filesystem.py "$INSTALLED" --lab

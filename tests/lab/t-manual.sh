@@ -11,4 +11,4 @@ trap '"$LAB" down' EXIT
 
 make -s -C "$BUILD_DIR" manual-programs || fail "make manual-programs"
 cd "$BUILD_DIR" || fail "no build directory"
-"$manual/walk.py" --stage "${LAB_STAGE:-lab/stage}" --backend lab --keep-going || fail "see $BUILD_DIR/manual-logs"
+"$manual/walk.py" --stage "$INSTALLED" --backend lab --keep-going || fail "see $BUILD_DIR/manual-logs"

@@ -5,4 +5,4 @@
 # Migrations with backing files, the memory of tables, a disk in segments and a thin pool that fills
 # (tests/operations/filesystem.py), with the kernel's device-mapper and LIO.
 . "$(dirname "$0")/lib.sh"
-operations_run filesystem.py "${LAB_STAGE:-lab/stage}" pinned quick_chain table_memory segments thin_pool --lab
+operations_run filesystem.py "$INSTALLED" pinned quick_chain table_memory segments thin_pool --lab
