@@ -105,7 +105,7 @@ void sim_spare_keys_end(uint8_t node, const struct core_effect *fx)
 	/* PREEMPT AND ABORT is a fence, also where `volume add --adopt` sends it. */
 	for (uint8_t id = 1; id <= sim.count; id++)
 		if (id != node && lun->registered[sim_nexus(id, fx->volume)])
-			sim.mount_held[fx->volume][id] = false;
+			sim_oracle_fenced(fx->volume, id);
 	for (unsigned i = 0; i < MODEL_LUN_NEXUSES; i++)
 		if (lun->registered[i] && lun->key[i] != fx->pr_key)
 			model_lun_preempt(lun, nexus, fx->pr_key, lun->key[i], 8, true, NULL);
