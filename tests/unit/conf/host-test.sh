@@ -76,7 +76,28 @@ host check; status=$?
 is "a line of somebody else's that names all devices" 1 "md: mdadm looks"
 host apply; status=$?
 is "apply says what to take out" 1 "remove that line"
+md_is() {  # md_is STATUS TEXT: of mdadm.conf
+	printf '%b' "$2" > "$dir/etc/mdadm/mdadm.conf"
+	host check; status=$?
+	is "mdadm.conf with $2" "$1" ""
+}
+for text in 'DEVICE /dev/sd*\n# more\n\n\tpartitions' 'dev "partitions"' "DEVICES '/dev/dm-*'" 'DEVICE Partitions' \
+	'DEVICE /dev/*' 'DEVICE /dev/dm*' 'DEVICE /dev/dm-[0-9]' 'DEVICE /dev/mapper/h*' 'DEVICE /dev/block/*'; do
+	md_is 1 "$text"
+done
+md_is 0 'DEVICE /dev/sd* /dev/mapper/mpath* # not partitions'
+md_is 0 'DEVICE /dev/sd*\nARRAY /dev/md0\n  name="my partitions"\n  devices=/dev/sda1'
+mv "$dir/etc/mdadm/mdadm.conf.d" "$dir/ours"
+for text in 'ARRAY /dev/md0\n  devices=/dev/sda1' 'MAILADDR root\n DEVICE /dev/sd*' 'DEVICE' 'DEVICE sda'; do
+	md_is 1 "$text" # no device is named, so mdadm examines all
+done
+md_is 0 'DEVICE\n  /dev/sd*'
+mv "$dir/ours" "$dir/etc/mdadm/mdadm.conf.d"
 rm "$dir/etc/mdadm/mdadm.conf"
+printf 'local {\n}' > "$dir/etc/lvm/lvmlocal.conf"
+host apply
+said=$(cat "$dir/etc/lvm/lvmlocal.conf") status=0
+is "after a file without a last newline, the mark begins a line" 0 '^# holdfast-host wrote'
 echo mpath-360014050000000000000000000000001 > "$dir/sys/block/sdb/holders/dm-0/dm/uuid"
 host check; status=$?
 is "multipath holds a LUN" 1 "it holds sdb"
