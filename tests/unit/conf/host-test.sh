@@ -82,6 +82,7 @@ md_is() {  # md_is STATUS TEXT: of mdadm.conf
 	is "mdadm.conf with $2" "$1" ""
 }
 for text in 'DEVICE /dev/sd*\n# more\n\n\tpartitions' 'dev "partitions"' "DEVICES '/dev/dm-*'" 'DEVICE Partitions' \
+	'DEVICE "/dev/disk/by-label/a #1" partitions' \
 	'DEVICE /dev/*' 'DEVICE /dev/dm*' 'DEVICE /dev/dm-[0-9]' 'DEVICE /dev/mapper/h*' 'DEVICE /dev/block/*'; do
 	md_is 1 "$text"
 done
