@@ -16,9 +16,10 @@
 #include "csv/client/halves.h"
 #include "csv/client/stamp.h"
 #include "csv/client/stream.h"
+#include "csv/rpc/batch.h"
 #include "csv/rpc/buf.h"
 
-#define BLOCK		4096u
+#define BLOCK		CSV_BATCH_BLOCK
 #define LAYOUT_SIZE_MIN (64u << 10) /* smaller files go through the owner */
 
 static void layout_try(struct csv_vol *v, struct csv_inode *n, bool rw)
@@ -176,14 +177,23 @@ static void direct_failed(struct csv_vol *v, int rc)
 	csv_inodes_layouts_drop(v, false);
 }
 
-/* ---- data ---- */
+static ssize_t owner_read(struct csv_vol *v, struct csv_inode *n, uint64_t off, size_t len,
+			  const void **ret_data)
+{
+	struct csv_rpc_msg m = { .fh = n->fh, .off = off, .len = len }, r = { 0 };
+	int rc = csv_call(v, CSV_OP_READ, &m, &r);
+
+	if (rc)
+		return rc;
+	*ret_data = r.data;
+	return r.data_bytes;
+}
 
 ssize_t csv_inode_read(struct csv_vol *v, struct csv_inode *n, uint64_t off, size_t len,
 		       const void **ret_data)
 {
 	uint64_t start = off / BLOCK * BLOCK;
 	size_t span = (size_t)((off + len + BLOCK - 1) / BLOCK * BLOCK - start);
-	struct csv_rpc_msg m = { .fh = n->fh, .off = off, .len = len }, r = { 0 };
 	int rc;
 
 	if (len > CSV_RPC_DATA_MAX || off + len < off)
@@ -205,11 +215,7 @@ ssize_t csv_inode_read(struct csv_vol *v, struct csv_inode *n, uint64_t off, siz
 		if (rc == -EBADE)
 			return -EIO;
 	}
-	rc = csv_call(v, CSV_OP_READ, &m, &r);
-	if (rc)
-		return rc;
-	*ret_data = r.data;
-	return r.data_bytes;
+	return owner_read(v, n, off, len, ret_data);
 }
 
 static ssize_t owner_write(struct csv_vol *v, struct csv_inode *n, const struct csv_write *w)
@@ -311,7 +317,7 @@ static ssize_t part_write(struct csv_vol *v, struct csv_inode *n, struct csv_wri
 		direct_failed(v, (int)done);
 		/*
 		 * Not redirected: the target may still carry out the write that failed here, after
-		 * a redirected one (reference P).  The caller is told; later writes are redirected.
+		 * a redirected one.  The caller is told; later writes are redirected.
 		 */
 		return -EIO;
 	}
@@ -343,9 +349,15 @@ ssize_t csv_inode_write(struct csv_vol *v, struct csv_inode *n, const struct csv
 	return (ssize_t)w->len;
 }
 
-int csv_inode_fsync(struct csv_vol *v, struct csv_inode *n)
+static int owner_fsync(struct csv_vol *v, struct csv_inode *n)
 {
 	struct csv_rpc_msg m = { .fh = n->fh }, r = { 0 };
+
+	return csv_call(v, CSV_OP_FSYNC, &m, &r);
+}
+
+int csv_inode_fsync(struct csv_vol *v, struct csv_inode *n)
+{
 	int rc = csv_stream_flush(v, n, 0, UINT64_MAX);
 	bool direct;
 
@@ -359,5 +371,5 @@ int csv_inode_fsync(struct csv_vol *v, struct csv_inode *n)
 		return 0;
 	if (direct && !v->state.cut)
 		return -errno;
-	return csv_call(v, CSV_OP_FSYNC, &m, &r);
+	return owner_fsync(v, n);
 }
