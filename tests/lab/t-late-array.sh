@@ -19,7 +19,7 @@ sessions() { on n1 sh -c 'grep -lx LOGGED_IN /sys/class/iscsi_session/*/state 2>
 
 "$LAB" down
 lab up --nodes 1 --luns 1 --init systemd || fail "up"
-tar -c -C "${LAB_STAGE:-$BUILD_DIR/lab/stage}" --exclude=usr/share . | on n1 tar -x -C / --keep-directory-symlink --no-overwrite-dir || fail "installation"
+tar -c -C "$INSTALLED" --exclude=usr/share . | on n1 tar -x -C / --keep-directory-symlink --no-overwrite-dir || fail "installation"
 on n1 sh -c 'systemd-tmpfiles --create holdfast.conf && systemctl daemon-reload && systemctl enable --now clusterd.service' || fail "clusterd"
 wait_for 120 "clusterd runs" on n1 sh -c "$UNCONFIGURED"
 guests_push n1

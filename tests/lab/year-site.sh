@@ -65,7 +65,7 @@ site_up() {
 	sources=$(cat "$LAB_DIR"/{year-site.sh,../../debian/holdfast.*} "$STAMPCHECK" "$W/vmlinuz" | sha256sum)
 	lab down
 	lab up --nodes ${#NODES[@]} --luns 3 --lun-size 1G --memory 1G --init systemd --package needrestart --record \
-		--stage "${LAB_STAGE:-$BUILD_DIR/lab/stage}" --snapshot "year-${sources:0:12}" || fail "lab up"
+		--stage "$INSTALLED" --snapshot "year-${sources:0:12}" || fail "lab up"
 	if [ "$shape" = trio ]; then
 		bmc_need
 		for node in "${NODES[@]}"; do bmc_start "$node" "$W"; done
