@@ -45,7 +45,8 @@ PAGES_NOT_RUN = {
 # How the reader ends an interactive command, or checks a script that has no useful exit status.
 AROUND = {
     r"vm console ": r"printf '\035' | %s",
-    r"vm display ": "mkfifo port; %s &> port &\nexec < port; rm port; grep -m 1 127.0.0.1:; kill $!",
+    r"vm display ": "mkfifo port; %s &> port &\nexec < port; rm port\n"
+                    "grep -m 1 127.0.0.1:; kill $!",
     r"vm stop dc$": "%s --force",  # under UEFI, no guest runs that could shut down
     # The cluster then merges a checkpoint, which the reader of the next page would not overtake.
     r"backup-export stop": "%s\nwhile clusterctl vm checkpoint list web --json | "
