@@ -50,7 +50,7 @@ on n2 mkdir -p ${LIST%/*}
 wait_for 120 "the volume's LUN is on n2's list" on n2 grep -q wwid $LIST
 on n2 sed -i /wwid/d $LIST
 wait_for 120 "it is there again" on n2 grep -q wwid $LIST
-on n2 grep "external changes" /var/log/clusterd.log || fail "the log does not say so"
+wait_for 30 "the log says so" on n2 grep "external changes" /var/log/clusterd.log # the line follows the write
 
 say "the path that $run uses dies"
 old=$(path_of $run) portal=$(portal_of $run "$(path_of $run)")
