@@ -54,6 +54,7 @@ struct attempt {
 static json_t *missing;
 static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER; /* for those who only read */
 static atomic_uint hurries, hurries_served;
+static atomic_bool scanning; /* a hurried login has succeeded, and its LUNs may still appear */
 
 static const char *name_of(const struct cd_iscsi_login *login, char out[NAME_BYTES])
 {
@@ -134,6 +135,7 @@ static void stale_lock_remove(const char *root, uint64_t now_ms)
 
 void cd_iscsi_logins_retry(const char *root, uint64_t now_ms)
 {
+	static uint64_t scan_end_ms;
 	const unsigned hurry = hurries; /* before the records are read */
 	CL_CLEANUP_FREE struct cd_iscsi_login *logins = NULL;
 	const int n = cd_iscsi_records_read(root, &logins);
@@ -142,7 +144,7 @@ void cd_iscsi_logins_retry(const char *root, uint64_t now_ms)
 	json_t *next = json_object();
 	char name[NAME_BYTES];
 	unsigned count = 0;
-	bool leads = false;
+	bool leads = false, logged_in = false, lacks_lun = false;
 
 	for (int i = 0; i < n; i++) {
 		const struct cd_iscsi_login *login = &logins[i];
@@ -152,6 +154,7 @@ void cd_iscsi_logins_retry(const char *root, uint64_t now_ms)
 
 		if (login->state == CD_ISCSI_UP || login->state == CD_ISCSI_RECONNECTING)
 			continue;
+		lacks_lun |= login->state == CD_ISCSI_NO_LUN;
 		entry = entry_carry(name_of(login, name), now);
 		json_object_set_new(next, name, entry);
 		if (hurry != hurries_served)
@@ -171,16 +174,21 @@ void cd_iscsi_logins_retry(const char *root, uint64_t now_ms)
 	for (unsigned i = 0; i < count; i++) {
 		struct attempt *attempt = (struct attempt *)errands[i];
 
-		if (attempt)
-			json_object_set_new(json_object_get(next, name_of(&attempt->login, name)),
-					    "status", json_integer(attempt->status));
+		if (!attempt)
+			continue;
+		json_object_set_new(json_object_get(next, name_of(&attempt->login, name)), "status",
+				    json_integer(attempt->status));
+		logged_in |= attempt->login.state == CD_ISCSI_NO_SESSION && attempt->status == 0;
 		free(attempt);
 	}
 	pthread_mutex_lock(&lock);
 	json_decref(missing);
 	missing = next;
 	pthread_mutex_unlock(&lock);
-	hurries_served = hurry;
+	if (logged_in && hurry != hurries_served)
+		scan_end_ms = now_ms + CD_ISCSI_SCAN_MS;
+	scanning = (logged_in || lacks_lun) && now_ms < scan_end_ms;
+	hurries_served = hurry; /* last, or a reader could see neither a hurry nor a scan */
 }
 
 void cd_iscsi_logins_hurry(void)
@@ -190,7 +198,7 @@ void cd_iscsi_logins_hurry(void)
 
 bool cd_iscsi_logins_are_hurried(void)
 {
-	return hurries != hurries_served;
+	return hurries != hurries_served || scanning;
 }
 
 const char *cd_iscsi_status_cause(json_int_t status)

@@ -12,6 +12,8 @@
 #define CD_ISCSI_GRACE_MS 30000u
 /* After this time, a lock on the records counts as abandoned; open-iscsi waits as long. */
 #define CD_ISCSI_LOCK_MS 30000u
+/* A login returns before the kernel has found the LUNs.  This is the time for both steps. */
+#define CD_ISCSI_SCAN_MS 20000u
 
 /* Tries what is due, in parallel, for at most about ten seconds.  One caller at a time. */
 void cd_iscsi_logins_retry(const char *root, uint64_t now_ms);
@@ -20,7 +22,7 @@ json_t *cd_iscsi_logins_problems(const char *root);
 json_t *cd_iscsi_login_problem(const struct cd_iscsi_login *login);
 /* A record is new or has changed: the next round tries every missing login, without a delay. */
 void cd_iscsi_logins_hurry(void);
-/* Until that round has ended. */
+/* Until that round has ended, and its new sessions have a LUN or CD_ISCSI_SCAN_MS have passed. */
 bool cd_iscsi_logins_are_hurried(void);
 /* "" or ": CAUSE", for what cd_exec_run() has returned of iscsiadm. */
 const char *cd_iscsi_status_cause(json_int_t status);

@@ -137,5 +137,33 @@ static void stale_lock(void)
 	tree_end();
 }
 
+/* A round that logs in for a new record.  The session has no disk yet. */
+static void new_session_begin(void)
+{
+	begin();
+	tree_do(TOOLS "record $n/a/default iqn.t 192.0.2.1 automatic; echo 0 > status");
+	cd_iscsi_logins_hurry();
+	round_expect(0, LOGIN_A);
+	tree_do(TOOLS "session 1 iqn.t 192.0.2.1 LOGGED_IN");
+	CU_ASSERT_TRUE(cd_iscsi_logins_are_hurried());
+}
+
+static void slow_scan(void)
+{
+	new_session_begin();
+	round_expect(5000, "-m session -r 1 --rescan;");
+	CU_ASSERT_TRUE(cd_iscsi_logins_are_hurried());
+	tree_do(TOOLS "disk 1");
+	round_expect(5000, "");
+	CU_ASSERT_FALSE(cd_iscsi_logins_are_hurried());
+	tree_end();
+
+	/* The array maps no LUN. */
+	new_session_begin();
+	round_expect(CD_ISCSI_SCAN_MS, "-m session -r 1 --rescan;");
+	CU_ASSERT_FALSE(cd_iscsi_logins_are_hurried());
+	tree_end();
+}
+
 UNIT_MAIN("iscsi", { "a late array", late_array }, { "variants of records", variants },
-	  { "the lock of a killed iscsiadm", stale_lock })
+	  { "the lock of a killed iscsiadm", stale_lock }, { "a slow scan", slow_scan })
