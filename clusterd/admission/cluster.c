@@ -31,7 +31,6 @@
 
 #define CSVD_END_MS 20000
 #define TURN_MS	    600000u /* as long as 15 others may need to join */
-#define TURN_HANG_UPS 30u
 #define TURN_LOOK_MS 1000u
 #define RESTORED_FIRST (1u << 29) /* incarnations have 31 bits */
 
@@ -287,17 +286,12 @@ static int answer_take(struct setup_job *job, const json_t *answer)
 /* Asks until it is this node's turn: nodes are let in one after the other.  0 with the answer, or -errno. */
 static int join_turn(struct setup_job *job, const char *request, char **ret_answer)
 {
-	unsigned refused = 0;
-
 	for (uint64_t end_ms = cd_now_ms() + TURN_MS;; usleep(TURN_LOOK_MS * 1000)) {
 		CL_CLEANUP_FREE char *error = NULL;
 		int rc = cd_join_ask(job->address, &job->token, request, ret_answer, &error);
 		json_t *json;
 		bool again;
 
-		/* A member takes only a few connections at a time, and hangs up on the others. */
-		if ((rc == -ECONNRESET || rc == -EPIPE) && ++refused < TURN_HANG_UPS)
-			continue;
 		if (rc < 0) {
 			snprintf(job->error, sizeof(job->error), "%s", error ? error : strerror(-rc));
 			return rc;

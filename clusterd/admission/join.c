@@ -16,6 +16,10 @@
 #include "common/cl_tls.h"
 #include "common/cl_wire.h"
 
+#define RETRY_MS     250u
+#define JOINER_TRIES 120u /* 15 other nodes may be joining */
+#define MEMBER_TRIES 20u  /* longer than a silent connection keeps its place (admit.c) */
+
 struct cd_join {
 	struct cl_tls_creds *creds;
 	struct cl_tls *tls;
@@ -131,9 +135,12 @@ struct whom {
 	unsigned port;
 	struct cl_tls_creds *creds; /* taken over */
 	uint32_t answer_max;
+	unsigned tries;
+	bool idempotent; /* the request may arrive twice */
 };
 
-static int ask(const struct whom *whom, const char *request, char **ret_answer, char **ret_error)
+static int ask_once(const struct whom *whom, const char *request, bool *ret_sent, char **ret_answer,
+		    char **ret_error)
 {
 	struct cl_tls *tls = NULL;
 	int fd = cl_tcp_connect(whom->address, whom->port, CD_JOIN_TIMEOUT_MS), rc = fd;
@@ -147,6 +154,7 @@ static int ask(const struct whom *whom, const char *request, char **ret_answer, 
 		fail(ret_error, rc, "%s port %u: %s", whom->address, whom->port,
 		     cl_tls_refusal());
 	}
+	*ret_sent = rc == 0;
 	if (rc == 0) {
 		cl_tls_timeout_set(tls, CD_JOIN_ANSWER_MS);
 		rc = message_send(tls, request);
@@ -157,6 +165,24 @@ static int ask(const struct whom *whom, const char *request, char **ret_answer, 
 			     whom->port, strerror(-rc));
 	}
 	cl_tls_free(tls);
+	return rc;
+}
+
+/* The port takes only a few handshakes at a time, and closes further connections (cl_gate.h). */
+static int ask(const struct whom *whom, const char *request, char **ret_answer, char **ret_error)
+{
+	bool sent;
+	int rc;
+
+	for (unsigned tries = 1;; tries++) {
+		rc = ask_once(whom, request, &sent, ret_answer, ret_error);
+		if ((rc != -ECONNRESET && rc != -EPIPE) || (sent && !whom->idempotent) ||
+		    tries == whom->tries)
+			break;
+		free(*ret_error);
+		*ret_error = NULL;
+		usleep(RETRY_MS * 1000);
+	}
 	cl_tls_creds_free(whom->creds);
 	return rc;
 }
@@ -170,8 +196,8 @@ int cd_join_ask(const char *address, const struct cd_token *token, const char *r
 	*ret_error = NULL;
 	if (rc < 0)
 		return fail(ret_error, rc, "%s", strerror(-rc));
-	rc = ask(&(struct whom){ address, token->port, creds, CD_JOIN_MESSAGE_MAX }, request, ret_answer,
-		 ret_error);
+	rc = ask(&(struct whom){ address, token->port, creds, CD_JOIN_MESSAGE_MAX, JOINER_TRIES, true },
+		 request, ret_answer, ret_error);
 	if (rc == -EKEYREJECTED) {
 		free(*ret_error);
 		fail(ret_error, rc,
@@ -189,6 +215,7 @@ int cd_join_ask_member(const char *address, const char *tls_dir, const char *req
 	int rc = cl_tls_creds_load(tls_dir, CL_TLS_ROLE_JOIN, &creds, ret_error);
 
 	return rc < 0 ? rc :
-			ask(&(struct whom){ address, CD_JOIN_PORT, creds, CD_JOIN_FACTS_MAX }, request,
-			    ret_answer, ret_error);
+			ask(&(struct whom){ address, CD_JOIN_PORT, creds, CD_JOIN_FACTS_MAX,
+					    MEMBER_TRIES, false },
+			    request, ret_answer, ret_error);
 }

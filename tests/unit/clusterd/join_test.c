@@ -6,6 +6,7 @@
 #include "tests/unit/unit.h"
 
 #include <errno.h>
+#include <poll.h>
 #include <pthread.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -67,6 +68,8 @@ static void make(void)
 
 struct served {
 	size_t answer_bytes; /* 0: a short one */
+	unsigned hang_ups;   /* before a connection is served, as by a busy port */
+	bool drops;	     /* the connection, after the request */
 	int rc;
 	char peer[64], request[32];
 	uint64_t admission;
@@ -79,6 +82,8 @@ static void *serve(void *arg)
 	char dir[64], *request = NULL;
 
 	snprintf(dir, sizeof(dir), "%s/n1/tls", top);
+	for (unsigned i = 0; i < served->hang_ups; i++)
+		close(accept(port_fd, NULL, NULL));
 	served->rc = cd_join_accept(accept(port_fd, NULL, NULL), dir, &join, &request);
 	if (served->rc)
 		return NULL;
@@ -96,7 +101,7 @@ static void *serve(void *arg)
 		free(answer);
 		return NULL;
 	}
-	served->rc = cd_join_answer(join, "{\"ok\":true}");
+	served->rc = cd_join_answer(join, served->drops ? NULL : "{\"ok\":true}");
 	return NULL;
 }
 
@@ -107,11 +112,14 @@ static int ask(const char *node, struct served *served)
 	pthread_t thread;
 	int rc;
 
-	*served = (struct served){ .answer_bytes = served->answer_bytes };
+	*served = (struct served){ .answer_bytes = served->answer_bytes,
+				   .hang_ups = served->hang_ups,
+				   .drops = served->drops };
 	CU_ASSERT_EQUAL_FATAL(pthread_create(&thread, NULL, serve, served), 0);
 	snprintf(dir, sizeof(dir), "%s/%s/tls", top, node ? node : "");
 	rc = node ? cd_join_ask_member(ADDRESS, dir, "hello", &answer, &error)
 		  : cd_join_ask(ADDRESS, &token, "hello", &answer, &error);
+	CU_ASSERT_TRUE_FATAL(rc == 0 || !served->hang_ups); /* the thread would wait forever */
 	pthread_join(thread, NULL);
 	if (rc == 0 && !served->answer_bytes)
 		CU_ASSERT_STRING_EQUAL(answer, "{\"ok\":true}");
@@ -174,6 +182,21 @@ static void an_answer(void)
 	CU_ASSERT_PTR_NULL(answer);
 }
 
+static void a_busy_port(void)
+{
+	struct pollfd next = { .fd = port_fd, .events = POLLIN };
+	struct served served = { .hang_ups = 3 };
+
+	CU_ASSERT_EQUAL(ask("n2", &served), 0);
+	token.fingerprint[7] ^= 1;
+	CU_ASSERT_EQUAL(ask(NULL, &served), 0);
+	token.fingerprint[7] ^= 1;
+	/* The request may have been carried out, so it is not sent again. */
+	served = (struct served){ .drops = true };
+	CU_ASSERT_NOT_EQUAL(ask("n2", &served), 0);
+	CU_ASSERT_EQUAL(poll(&next, 1, 0), 0);
+}
+
 static void a_member(void)
 {
 	struct served served = { 0 };
@@ -199,4 +222,5 @@ static void a_member(void)
 	CU_ASSERT_EQUAL(system(cmd), 0);
 }
 
-UNIT_MAIN("join", { "a joiner", a_joiner }, { "an answer", an_answer }, { "a member", a_member })
+UNIT_MAIN("join", { "a joiner", a_joiner }, { "an answer", an_answer },
+	  { "a busy port", a_busy_port }, { "a member", a_member })
