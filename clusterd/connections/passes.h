@@ -31,6 +31,8 @@ void cd_target_describe(const char *root, json_t *entry);
 
 /* scsi.c: {ID: bytes} of the disks of an iSCSI session; with 0, of all SCSI disks. */
 json_t *cd_scsi_luns(const char *root, unsigned session);
+/* Whether the session has a LUN whose disk the kernel has not attached yet. */
+bool cd_scsi_session_is_probing(const char *root, unsigned session);
 /* Whether a disk of the session may be one of `luns`, is mounted, or is part of another device. */
 bool cd_scsi_session_is_used(const char *root, unsigned session, const json_t *luns);
 /* [{type, name}] */

@@ -4,6 +4,7 @@
 #include <fcntl.h>
 #include <glob.h>
 #include <limits.h>
+#include <poll.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
@@ -16,6 +17,8 @@
 #include "common/cl_file.h"
 
 #define SCAN_MS	  30000u
+#define PROBE_MS  10000u
+#define LOOK_MS	  100
 #define HOSTS_MAX 256u
 #define ID_MAX	  256u
 
@@ -70,6 +73,33 @@ json_t *cd_scsi_luns(const char *root, unsigned session)
 			json_object_set_new(luns, id, json_integer(bytes));
 	}
 	return luns;
+}
+
+/*
+ * A scan returns when it has found the LUNs; the kernel then probes their disks in the background.
+ * Some disks never appear, such as the members of a controller's RAID, so each wait needs a limit.
+ */
+static bool is_probing(const glob_t *devices)
+{
+	for (size_t i = 0; i < devices->gl_pathc; i++) {
+		MATCHES disk = matches("%s/block/*", devices->gl_pathv[i]);
+		char inquiry[ID_MAX];
+
+		/* The first byte is 0 for a disk that is connected. */
+		if (!disk.gl_pathc &&
+		    cl_attribute_read(inquiry, ID_MAX, "%s/inquiry", devices->gl_pathv[i]) == 0 &&
+		    inquiry[0] == 0)
+			return true;
+	}
+	return false;
+}
+
+bool cd_scsi_session_is_probing(const char *root, unsigned session)
+{
+	MATCHES devices =
+		matches("%s/sys/class/iscsi_session/session%u/device/target*/*", root, session);
+
+	return is_probing(&devices);
 }
 
 bool cd_scsi_session_is_used(const char *root, unsigned session, const json_t *luns)
@@ -137,6 +167,14 @@ struct scan {
 	int rc;
 };
 
+static void probes_await(const char *root, unsigned host)
+{
+	MATCHES devices = matches("%s/sys/class/scsi_device/%u:*/device", root, host);
+
+	for (unsigned ms = 0; ms < PROBE_MS && is_probing(&devices); ms += LOOK_MS)
+		(void)poll(NULL, 0, LOOK_MS);
+}
+
 static void scan_run(struct cd_errand *errand)
 {
 	struct scan *scan = (struct scan *)errand;
@@ -153,6 +191,7 @@ static void scan_run(struct cd_errand *errand)
 		if (rc < 0 && rc != -ENOENT)
 			scan->rc = rc;
 	}
+	probes_await(scan->root, scan->host);
 }
 
 /* With node.session.scan = manual, the administrator chooses the LUNs. */

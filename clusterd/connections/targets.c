@@ -409,6 +409,9 @@ json_t *cd_targets_pass(const struct cd_connection_pass *pass)
 
 void cd_target_describe(const char *root, json_t *entry)
 {
+	/* In this order, and before the records: a round of logins may end at any time. */
+	const bool hurried = cd_iscsi_logins_are_hurried();
+	const bool scanning = cd_iscsi_logins_may_scan();
 	CL_CLEANUP_FREE struct cd_iscsi_login *records = NULL;
 	const int n = cd_iscsi_records_read_all(root, &records);
 	json_t *keys = json_object_get(entry, "records"), *luns = json_object();
@@ -418,12 +421,15 @@ void cd_target_describe(const char *root, json_t *entry)
 	for (void *at = json_object_iter(keys); at; at = json_object_iter_next(keys, at)) {
 		const struct cd_iscsi_login *r = record_find(records, n, json_object_iter_key(at));
 
-		if (r && r->state != CD_ISCSI_NO_SESSION)
+		if (r && r->state != CD_ISCSI_NO_SESSION) {
+			connecting |= scanning && (r->state == CD_ISCSI_NO_LUN ||
+						   cd_scsi_session_is_probing(root, r->session));
 			json_object_update_new(luns, cd_scsi_luns(root, r->session));
+		}
 		up += r && r->state == CD_ISCSI_UP;
 		if (r && r->state == CD_ISCSI_UP)
 			continue;
-		connecting |= r && cd_iscsi_logins_are_hurried();
+		connecting |= r && hurried;
 		if (!cd_field_text(entry, "text")[0])
 			json_object_set_new(entry, "text",
 					    r ? cd_iscsi_login_problem(r)

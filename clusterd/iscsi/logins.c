@@ -54,7 +54,7 @@ struct attempt {
 static json_t *missing;
 static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER; /* for those who only read */
 static atomic_uint hurries, hurries_served;
-static atomic_bool scanning; /* a hurried login has succeeded, and its LUNs may still appear */
+static atomic_bool scanning;
 
 static const char *name_of(const struct cd_iscsi_login *login, char out[NAME_BYTES])
 {
@@ -144,7 +144,7 @@ void cd_iscsi_logins_retry(const char *root, uint64_t now_ms)
 	json_t *next = json_object();
 	char name[NAME_BYTES];
 	unsigned count = 0;
-	bool leads = false, logged_in = false, lacks_lun = false;
+	bool leads = false, logged_in = false;
 
 	for (int i = 0; i < n; i++) {
 		const struct cd_iscsi_login *login = &logins[i];
@@ -154,7 +154,6 @@ void cd_iscsi_logins_retry(const char *root, uint64_t now_ms)
 
 		if (login->state == CD_ISCSI_UP || login->state == CD_ISCSI_RECONNECTING)
 			continue;
-		lacks_lun |= login->state == CD_ISCSI_NO_LUN;
 		entry = entry_carry(name_of(login, name), now);
 		json_object_set_new(next, name, entry);
 		if (hurry != hurries_served)
@@ -187,7 +186,7 @@ void cd_iscsi_logins_retry(const char *root, uint64_t now_ms)
 	pthread_mutex_unlock(&lock);
 	if (logged_in && hurry != hurries_served)
 		scan_end_ms = now_ms + CD_ISCSI_SCAN_MS;
-	scanning = (logged_in || lacks_lun) && now_ms < scan_end_ms;
+	scanning = now_ms < scan_end_ms;
 	hurries_served = hurry; /* last, or a reader could see neither a hurry nor a scan */
 }
 
@@ -198,7 +197,12 @@ void cd_iscsi_logins_hurry(void)
 
 bool cd_iscsi_logins_are_hurried(void)
 {
-	return hurries != hurries_served || scanning;
+	return hurries != hurries_served;
+}
+
+bool cd_iscsi_logins_may_scan(void)
+{
+	return scanning;
 }
 
 const char *cd_iscsi_status_cause(json_int_t status)

@@ -22,8 +22,10 @@ json_t *cd_iscsi_logins_problems(const char *root);
 json_t *cd_iscsi_login_problem(const struct cd_iscsi_login *login);
 /* A record is new or has changed: the next round tries every missing login, without a delay. */
 void cd_iscsi_logins_hurry(void);
-/* Until that round has ended, and its new sessions have a LUN or CD_ISCSI_SCAN_MS have passed. */
+/* Until that round has ended. */
 bool cd_iscsi_logins_are_hurried(void);
+/* From then on for CD_ISCSI_SCAN_MS, if the round has logged in: LUNs may still appear. */
+bool cd_iscsi_logins_may_scan(void);
 /* "" or ": CAUSE", for what cd_exec_run() has returned of iscsiadm. */
 const char *cd_iscsi_status_cause(json_int_t status);
 

@@ -4,6 +4,7 @@
 #include "clusterd/config/netdef_json.h"
 #include "clusterd/connections/passes.h"
 #include "clusterd/core/network/storage.h"
+#include "clusterd/iscsi/logins.h"
 #include "clusterd/system/field.h"
 #include "tests/unit/clusterd/core_flow.h"
 #include "tests/unit/clusterd/tree.h"
@@ -119,7 +120,13 @@ static void pass_expect(const char *portal, const char *lun, bool discovers, con
 	tree_do(check);
 }
 
-static void records(void)
+#define SESSION                                                                                    \
+	"s=sys/class/iscsi_session/session1 c=sys/class/iscsi_connection/connection1:0; "          \
+	"put $s/targetname iqn.a; put $s/state LOGGED_IN; put $s/ifacename default; "              \
+	"put $c/persistent_address p; put $c/persistent_port 3260; "
+#define LUNS "sys/class/iscsi_session/session1/device/target2"
+
+static void begin(void)
 {
 	static char path[256], state[64];
 
@@ -129,6 +136,11 @@ static void records(void)
 	(void)snprintf(state, sizeof(state), "%s/state", tree);
 	setenv("PATH", path, 1);
 	setenv("HOLDFAST_STATE_DIR", state, 1);
+}
+
+static void records(void)
+{
+	begin();
 	pass_expect("p", "", false, "discovery at p:3260", "test ! -e var");
 	tree_do("put ./offered 'p:3260,1 iqn.a' 'q:3260,2 iqn.q' 'p:3260,1 iqn../../x' 'p:3260,1 "
 		"iqn.hand'; "
@@ -143,10 +155,7 @@ static void records(void)
 	pass_expect("p", "", false, "is `manual`",
 		    "test ! -s calls; grep -q automatic " NODES "/iqn.a/p/default");
 	pass_expect("p", "", true, "discovery", "grep -q automatic " NODES "/iqn.a/p/default");
-	tree_do("s=sys/class/iscsi_session/session1 c=sys/class/iscsi_connection/connection1:0; "
-		"put $s/targetname iqn.a; put $s/state LOGGED_IN; "
-		"put $s/ifacename default; put $c/persistent_address p; put $c/persistent_port "
-		"3260; put $s/device/target2/2/block/sdb/device/wwid naa.6a; put dev/sdb");
+	tree_do(SESSION "put " LUNS "/2/block/sdb/device/wwid naa.6a; put dev/sdb");
 	tree_do("put ./offered 'p:3260,1 iqn.hand'");
 	pass_expect("p", "naa.6a", true, "is `manual`",
 		    "grep -q automatic " NODES "/iqn.a/p/default");
@@ -161,6 +170,47 @@ static void records(void)
 	pass_expect(NULL, "naa.6b", false, "",
 		    "grep -q logout calls; rmdir " NODES
 		    "/iqn.a; diff -r var before; ! grep iqn state/*");
+	tree_end();
+}
+
+static void state_expect(const char *state)
+{
+	json_auto_t *entry = json_pack("{s:{s:n}}", "records", "iqn.a p:3260 default");
+
+	cd_target_describe(tree, entry);
+	CU_ASSERT_STRING_EQUAL(cd_field_text(entry, "state"), state);
+}
+
+static void slow_disks(void)
+{
+	json_auto_t *problems = json_array();
+
+	begin();
+	tree_do("put ./offered 'p:3260,1 iqn.a'");
+	pass_expect("p", "", false, "", "test -d " NODES "/iqn.a");
+	state_expect("connecting");
+	cd_iscsi_logins_retry(tree, 1000);
+	tree_do(SESSION);
+	state_expect("connecting");
+	/* A controller, a disk, and a disk that is being probed. */
+	tree_do("mkdir -p " LUNS "/0 " LUNS "/1/block/sdb " LUNS "/2; cd " LUNS "; "
+		"printf '\\14' > 0/inquiry; printf '\\0' | tee 1/inquiry > 2/inquiry");
+	state_expect("connecting");
+	tree_do("mkdir -p " LUNS "/2/block/sdc");
+	state_expect("up");
+	tree_do("rm -r " LUNS "/2/block");
+	cd_iscsi_logins_retry(tree, 1000 + CD_ISCSI_SCAN_MS);
+	state_expect("up");
+
+	/* The disk appears only after a scan has begun. */
+	tree_do("h=sys/class/scsi_host/host2 d=sys/class/scsi_device/2:0:0:2; "
+		"mkdir -p $h $d sys/class/iscsi_host/host2; : > $h/scan; "
+		"ln -s $PWD/" LUNS "/2 $d/device; "
+		"(until test -s $h/scan; do sleep 0.1; done; sleep 0.3; "
+		"mkdir -p $d/device/block/sdc) > /dev/null &");
+	cd_scsi_scan(tree, problems);
+	CU_ASSERT_FALSE(cd_scsi_session_is_probing(tree, 1));
+	CU_ASSERT_EQUAL(json_array_size(problems), 0);
 	tree_end();
 }
 
@@ -186,4 +236,5 @@ static void initiators(void)
 }
 
 UNIT_MAIN("connections", { "portals", portals }, { "sources", sources },
-	  { "definitions", definitions }, { "records", records }, { "Fibre Channel", initiators })
+	  { "definitions", definitions }, { "records", records }, { "slow disks", slow_disks },
+	  { "Fibre Channel", initiators })

@@ -137,31 +137,23 @@ static void stale_lock(void)
 	tree_end();
 }
 
-/* A round that logs in for a new record.  The session has no disk yet. */
-static void new_session_begin(void)
-{
-	begin();
-	tree_do(TOOLS "record $n/a/default iqn.t 192.0.2.1 automatic; echo 0 > status");
-	cd_iscsi_logins_hurry();
-	round_expect(0, LOGIN_A);
-	tree_do(TOOLS "session 1 iqn.t 192.0.2.1 LOGGED_IN");
-	CU_ASSERT_TRUE(cd_iscsi_logins_are_hurried());
-}
-
 static void slow_scan(void)
 {
-	new_session_begin();
-	round_expect(5000, "-m session -r 1 --rescan;");
+	begin();
+	tree_do(TOOLS "record $n/a/default iqn.t 192.0.2.1 automatic");
+	cd_iscsi_logins_hurry();
 	CU_ASSERT_TRUE(cd_iscsi_logins_are_hurried());
-	tree_do(TOOLS "disk 1");
-	round_expect(5000, "");
-	CU_ASSERT_FALSE(cd_iscsi_logins_are_hurried());
-	tree_end();
-
-	/* The array maps no LUN. */
-	new_session_begin();
-	round_expect(CD_ISCSI_SCAN_MS, "-m session -r 1 --rescan;");
-	CU_ASSERT_FALSE(cd_iscsi_logins_are_hurried());
+	round_expect(0, LOGIN_A);
+	CU_ASSERT_FALSE(cd_iscsi_logins_are_hurried() || cd_iscsi_logins_may_scan());
+	tree_do("echo 0 > status");
+	cd_iscsi_logins_hurry();
+	round_expect(0, LOGIN_A);
+	CU_ASSERT_TRUE(cd_iscsi_logins_may_scan());
+	tree_do(TOOLS "session 1 iqn.t 192.0.2.1 LOGGED_IN; disk 1");
+	round_expect(CD_ISCSI_SCAN_MS - 1, "");
+	CU_ASSERT_TRUE(cd_iscsi_logins_may_scan()); /* for the LUNs after the first */
+	round_expect(1, "");
+	CU_ASSERT_FALSE(cd_iscsi_logins_may_scan());
 	tree_end();
 }
 

@@ -145,6 +145,7 @@ static void a_joiner(void)
 	CU_ASSERT_EQUAL(ask(NULL, &served), -EKEYREJECTED);
 	CU_ASSERT_NOT_EQUAL(served.rc, 0);
 	CU_ASSERT_STRING_EQUAL(served.request, "");
+	token.fingerprint[7] ^= 1;
 }
 
 /* As n2 asks: with the certificates of its own state folder. */
@@ -188,13 +189,52 @@ static void a_busy_port(void)
 	struct served served = { .hang_ups = 3 };
 
 	CU_ASSERT_EQUAL(ask("n2", &served), 0);
-	token.fingerprint[7] ^= 1;
 	CU_ASSERT_EQUAL(ask(NULL, &served), 0);
-	token.fingerprint[7] ^= 1;
 	/* The request may have been carried out, so it is not sent again. */
 	served = (struct served){ .drops = true };
 	CU_ASSERT_NOT_EQUAL(ask("n2", &served), 0);
 	CU_ASSERT_EQUAL(poll(&next, 1, 0), 0);
+}
+
+static void *drop_then_serve(void *arg)
+{
+	serve(&(struct served){ .drops = true });
+	return serve(arg);
+}
+
+static void a_lost_answer(void)
+{
+	struct served served = { 0 };
+	char *answer = NULL, *error = NULL;
+	pthread_t thread;
+
+	CU_ASSERT_EQUAL_FATAL(pthread_create(&thread, NULL, drop_then_serve, &served), 0);
+	CU_ASSERT_EQUAL_FATAL(cd_join_ask(ADDRESS, &token, "hello", &answer, &error), 0);
+	pthread_join(thread, NULL);
+	CU_ASSERT_STRING_EQUAL(served.request, "hello");
+	CU_ASSERT_PTR_NULL(error);
+	free(answer);
+}
+
+static void *hang_up_forever(void *arg)
+{
+	for (;;)
+		close(accept(port_fd, NULL, NULL));
+	return arg;
+}
+
+static void a_port_that_stays_busy(void)
+{
+	char dir[64], *answer = NULL, *error = NULL;
+	pthread_t thread;
+
+	snprintf(dir, sizeof(dir), "%s/n2/tls", top);
+	CU_ASSERT_EQUAL_FATAL(pthread_create(&thread, NULL, hang_up_forever, NULL), 0);
+	CU_ASSERT_TRUE(cd_join_ask_member(ADDRESS, dir, "hello", &answer, &error) < 0);
+	CU_ASSERT_PTR_NOT_NULL(strstr(error ?: "", ADDRESS));
+	pthread_cancel(thread);
+	pthread_join(thread, NULL);
+	free(error);
 }
 
 static void a_member(void)
@@ -211,7 +251,6 @@ static void a_member(void)
 	served.answer_bytes = CD_JOIN_FACTS_MAX + 1;
 	CU_ASSERT_NOT_EQUAL(ask("n2", &served), 0);
 	served.answer_bytes = CD_JOIN_MESSAGE_MAX + 1;
-	token.fingerprint[7] ^= 1;
 	CU_ASSERT_EQUAL(ask(NULL, &served), -EMSGSIZE);
 	served.answer_bytes = 0;
 	/* It does not know us. */
@@ -223,4 +262,5 @@ static void a_member(void)
 }
 
 UNIT_MAIN("join", { "a joiner", a_joiner }, { "an answer", an_answer },
-	  { "a busy port", a_busy_port }, { "a member", a_member })
+	  { "a busy port", a_busy_port }, { "a lost answer", a_lost_answer },
+	  { "a port that stays busy", a_port_that_stays_busy }, { "a member", a_member })
