@@ -77,13 +77,15 @@ def verdicts(directory):
                                   "5 passed, 1 failed, 0 skipped")):
         runner = start(script)
         assert (runner.communicate()[0].splitlines()[-1], runner.returncode) == (last, status)
-    runner = start("echo $$ > pid; mv pid started; sleep 100; touch finished")
+    runner = start("mkdir -p run/$LAB_NAME run/$LAB_NAME-t; "
+                   "echo $$ > pid; mv pid started; sleep 100; touch finished")
     while not (directory / "started").exists():
         assert runner.poll() is None, "the runner starts no test"
         time.sleep(0.05)
     runner.terminate()
     assert runner.wait() == 130 and not (directory / "finished").exists()
     assert not os.path.exists(f"/proc/{(directory / 'started').read_text().strip()}")
+    assert not list(directory.glob("run/*/")), "a lab has outlived its test"
 
 
 turns()
