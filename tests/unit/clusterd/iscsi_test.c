@@ -149,11 +149,22 @@ static void slow_scan(void)
 	cd_iscsi_logins_hurry();
 	round_expect(0, LOGIN_A);
 	CU_ASSERT_TRUE(cd_iscsi_logins_may_scan());
-	tree_do(TOOLS "session 1 iqn.t 192.0.2.1 LOGGED_IN; disk 1");
-	round_expect(CD_ISCSI_SCAN_MS - 1, "");
+	tree_do(TOOLS "session 1 iqn.t 192.0.2.1 LOGGED_IN");
+	round_expect(5000, "-m session -r 1 --rescan;");
+	CU_ASSERT_TRUE(cd_iscsi_logins_may_scan());
+	tree_do(TOOLS "disk 1");
+	round_expect(CD_ISCSI_SCAN_MS - 5000 - 1, "");
 	CU_ASSERT_TRUE(cd_iscsi_logins_may_scan()); /* for the LUNs after the first */
 	round_expect(1, "");
 	CU_ASSERT_FALSE(cd_iscsi_logins_may_scan());
+
+	/* The array maps no LUN. */
+	tree_do("rm -r sys/class/iscsi_*");
+	cd_iscsi_logins_hurry();
+	round_expect(0, LOGIN_A);
+	tree_do(TOOLS "session 1 iqn.t 192.0.2.1 LOGGED_IN");
+	round_expect(CD_ISCSI_SCAN_MS, "-m session -r 1 --rescan;");
+	CU_ASSERT_FALSE(cd_iscsi_logins_are_hurried() || cd_iscsi_logins_may_scan());
 	tree_end();
 }
 
