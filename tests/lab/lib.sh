@@ -146,7 +146,7 @@ operations_program() {
 }
 # operations_run PROGRAM ARGUMENT...: a program of tests/operations, which starts a lab of its own.
 operations_run() {
-	export LAB_NAME=${LAB_NAME:-holdfast}-t
+	export LAB_NAME=${LAB_NAME:-holdfast-t}
 	trap '"$LAB" down' EXIT
 	operations_program "$@" || fail "see $BUILD_DIR/operations-logs"
 }

@@ -5,7 +5,7 @@
 # The lab keeps its word: commands, exit status, state over a power cut, cables, freezing, the
 # SAN's reservations over its own power cut, and nothing left behind, not even after a crash.
 . "$(dirname "$0")/lib.sh"
-export LAB_NAME=${LAB_NAME:-holdfast}-t
+export LAB_NAME=${LAB_NAME:-holdfast-t}
 
 left() {
 	ip netns list | grep -c "^lab-$LAB_NAME\b"

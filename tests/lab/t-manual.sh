@@ -6,7 +6,7 @@
 . "$(dirname "$0")/lib.sh"
 manual=$(realpath "$LAB_DIR/../manual")
 for program in ipmi_sim curl; do command -v $program > /dev/null || skip "$program is missing"; done
-export LAB_NAME=${LAB_NAME:-holdfast}-t
+export LAB_NAME=${LAB_NAME:-holdfast-t}
 trap '"$LAB" down' EXIT
 
 make -s -C "$BUILD_DIR" manual-programs || fail "make manual-programs"

@@ -65,19 +65,12 @@ def lab_test(run, limit_s, log, env):
     return status
 
 
-def labs_end(env, log):
-    """Some tests add -t to their lab's name, and a killed test has not ended that lab."""
-    for suffix in "", "-t":
-        subprocess.run([LAB, "down"], env=env | {"LAB_NAME": env["LAB_NAME"] + suffix},
-                       stdout=log, stderr=log, check=False)
-
-
 def execute(run, path, env):
     """Returns the exit status. A run fails after three times its minutes on this machine."""
     limit_s = run.minutes * 180 * slowness() * int(env.get("HF_SLOW", 1))
     path.write_text("")
     with path.open("a") as log:
-        labs_end(env, log)
+        subprocess.run([LAB, "down"], env=env, stdout=log, stderr=log, check=False)
         try:
             if run.file:
                 return lab_test(run, limit_s, log, env)
@@ -88,4 +81,4 @@ def execute(run, path, env):
             return call(["bash", "-c", run.command], limit_s, log,
                         env | {"PART": run.part, "PARTS": str(run.parts)}, env["BUILD_DIR"])
         finally:
-            labs_end(env, subprocess.DEVNULL)
+            subprocess.run([LAB, "down"], env=env, stdout=subprocess.DEVNULL, check=False)

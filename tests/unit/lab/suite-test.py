@@ -77,7 +77,7 @@ def verdicts(directory):
                                   "5 passed, 1 failed, 0 skipped")):
         runner = start(script)
         assert (runner.communicate()[0].splitlines()[-1], runner.returncode) == (last, status)
-    runner = start("mkdir -p run/$LAB_NAME run/$LAB_NAME-t; "
+    runner = start("mkdir -p run/$LAB_NAME; "
                    "echo $$ > pid; mv pid started; sleep 100; touch finished")
     while not (directory / "started").exists():
         assert runner.poll() is None, "the runner starts no test"
